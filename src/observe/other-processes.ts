@@ -18,7 +18,7 @@ export function checkOtherEtcd(cluster: Cluster, node: Node, on: ReachedHost): P
       tried: 'look for processes that are called etcd or use our data directory',
       next: [
         'to run a member beside it: set other ports, other paths and another service.name in the inventory',
-        takeOver,
+        ...(other.isManaged === true ? [] : [takeOver]),
       ],
     })
   })

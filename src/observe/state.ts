@@ -118,6 +118,8 @@ export interface OtherEtcd {
   /** The systemd unit; empty if there is none. */
   unit: string
   listening: SocketSeen[]
+  /** etcd-deploy has written that unit, for another inventory. */
+  isManaged?: true
   /** The `member` directories in which it has open files. */
   folders: string[]
 }

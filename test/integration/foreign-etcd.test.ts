@@ -37,7 +37,11 @@ describe.runIf(isIncluded('foreign etcd'))('data that the inventory does not des
       site.edit({})
       const beside = await site.run(['member add', 'node1'])
       expect(beside.code).toBe(3)
-      expect(problemText(beside)).toMatch(/another etcd runs here, as unit other\.service/)
+      expect(problemText(beside)).toMatch(/as unit other\.service[^]*if this is another cluster/)
+      // The message also names this command, because the etcd might be a member that is not converted yet.
+      const converted = await site.run(['adopt', '--convert', '--yes'])
+      expect(converted.code, converted.stdout).toBe(3)
+      await hostOutput('node1', 'systemctl is-active other')
 
       await hostOutput('node1', 'systemctl stop other')
       const stopped = await site.run(['member add', 'node1'])

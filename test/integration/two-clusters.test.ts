@@ -53,7 +53,7 @@ function ownOnAll(which: 'main' | 'events'): Promise<string[]> {
   return Promise.all(hosts.map((host) => own(host, which)))
 }
 
-test.runIf(included).each<[string, Partial<Inventory>, RegExp, number?]>([
+test.runIf(included).each<[string, Partial<Inventory>, RegExp]>([
   ['binaries', { paths: { ...paths, bin: '/opt/etcd/bin' } }, /\/opt\/etcd\/bin holds the binaries of cluster test/],
   ['settings', { paths: { ...paths, config: '/etc/etcd' } }, /\/etc\/etcd holds the settings of cluster test/],
   [
@@ -61,9 +61,9 @@ test.runIf(included).each<[string, Partial<Inventory>, RegExp, number?]>([
     { paths: { ...paths, data: '/var/lib/etcd' } },
     /another etcd runs here, as unit etcd\.service, and uses the data in \/var\/lib\/etcd\/member/,
   ],
-  ['ports', { nodes: nodesAt(2379, 2380) }, /another program uses the client port 2379/, 1],
+  ['ports', { nodes: nodesAt(2379, 2380) }, /another etcd runs here.* uses the client port 2379/],
   ['unit', { service: { name: 'etcd' } }, /belongs to cluster test/],
-])('a second cluster with the same %s is refused, and nothing is changed', async (_, keys, words, code = 3) => {
+])('a second cluster with the same %s is refused, and nothing is changed', async (_, keys, words) => {
   const inventory = events.inventory
   const before = await ownOnAll('main')
   onTestFinished(() => events.edit(inventory))
@@ -72,8 +72,9 @@ test.runIf(included).each<[string, Partial<Inventory>, RegExp, number?]>([
     const run = await events.run(command)
     // `down` may succeed here: if the clusters share only ports or binaries, it has nothing to delete.
     if (command[0] === 'up') {
-      expect(run.code, run.stdout).toBe(code)
+      expect(run.code, run.stdout).toBe(3)
       expect(problemText(run)).toMatch(words)
+      expect(problemText(run)).not.toContain('adopt --convert')
     }
     expect(summaryOf(run).changed).toEqual([])
     expect(await ownOnAll('main')).toEqual(before)

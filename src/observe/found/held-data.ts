@@ -7,7 +7,7 @@ import type { OtherEtcd, ReachedHost } from '../state.ts'
 /** Members that still run as another tool has set them up. Only `adopt` may change them. */
 export function checkConverted(cluster: Cluster, name: NodeName, on: ReachedHost): Problem[] {
   const other = on.others.find((each) => heldData(clusterOn(cluster, name), each).length > 0)
-  if (other === undefined || on.unit.loaded) return []
+  if (other === undefined || other.isManaged === true || on.unit.loaded) return []
   return refusalOn(name, {
     message: `the member still runs as another tool has set it up, ${nameOf(other)}`,
     tried: 'look for processes that are called etcd or use our data directory',

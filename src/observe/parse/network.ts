@@ -79,6 +79,7 @@ export function readOthers(lines: string[], listening: (SocketSeen & { inode: st
     const [word, rest] = [line.slice(0, at), line.slice(at + 1)]
     if (line.startsWith('.')) others.push({ pid: word.slice(1), unit: rest, listening: [], folders: [] })
     const last = others.at(-1)
+    if (word === 'managed' && last !== undefined) last.isManaged = true
     if (word === 'folder') last?.folders.push(rest)
     if (word === 'socket')
       last?.listening.push(

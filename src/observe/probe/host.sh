@@ -80,7 +80,9 @@ else
     case $listed in *" $other "*) continue ;; esac
     listed="$listed$other "
     [ "$other" != "/proc/$pid" ] || continue
-    echo ".${other##*/} $(sed -n 's/.*[:/]\([^/]*\.[^/]*\)$/\1/p' "$other/cgroup" 2>/dev/null | head -n 1)"
+    other_unit=$(sed -n 's/.*[:/]\([^/]*\.[^/]*\)$/\1/p' "$other/cgroup" 2>/dev/null | head -n 1)
+    echo ".${other##*/} $other_unit"
+    ! grep -qs '^# Managed by etcd-deploy for cluster ' "/etc/systemd/system/$other_unit" || echo 'managed yes'
     [ "$other" != "/proc/$holder" ] || echo "folder $data/member"
     # shellcheck disable=SC2012 # What the links point to
     ls -l "$other/fd" 2>/dev/null |
