@@ -31,6 +31,13 @@ export function statusAlerts(cluster: Cluster): Alert[] {
       critical: [`${certificateLeft} < ${warnS / 3}`, '10m'],
     },
     {
+      // A machine that does not answer tells no expiry date, and gets no new certificate.
+      name: 'etcdCertificateNotDelivered',
+      summary: `the {{ $labels.use }} certificate on ${member} is outdated or cannot be read`,
+      next: 'See the cause with etcd-deploy status, then deliver it: etcd-deploy up',
+      warning: [`${of('etcd_deploy_certificate_delivered')} == 0`, '1h'],
+    },
+    {
       name: 'etcdStatusMetricsMissing',
       summary: 'alarms and certificates are not monitored',
       next: 'Check the cron job that runs etcd-deploy status --metrics, and its node_exporter',

@@ -52,6 +52,15 @@ const families: readonly { name: string; help: string; samples: (status: Cluster
       ),
   },
   {
+    name: 'etcd_deploy_certificate_delivered',
+    help: '0 if the machine of a client does not answer, lacks its present files, or has not reloaded them.',
+    samples: ({ deliveries = [] }) =>
+      deliveries.map(({ host, client, notAfter, differs }) => [
+        { member: host, use: `client ${client}` },
+        Number(notAfter !== null && differs === null),
+      ]),
+  },
+  {
     name: 'etcd_deploy_backup_timestamp_seconds',
     help: 'The time of the newest saved backup, of the newest copied one, and of the last restore test; 0 for never.',
     samples: ({ backups }) =>

@@ -80,6 +80,7 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
   ['etcdAlarmCorrupt critical', 2, { 'etcd_deploy_alarm{alarm="CORRUPT"}': '0 0 1' }],
   ['etcdCertificateExpiring warning', 10, expiry(20), expiry(29)],
   ['etcdCertificateExpiring critical', 10, expiry(6), expiry(8)],
+  ['etcdCertificateNotDelivered warning', 62, { 'etcd_deploy_certificate_delivered{}': '1 1 0' }],
   ['etcdStatusMetricsMissing warning', 30, cron('0'), cron('0+60')],
   [
     'etcdBackupTooOld critical',

@@ -31,3 +31,9 @@ test('a delivered certificate is reported with its machine', () => {
   const deliveries = [{ ...place, notAfter: new Date(1000).toISOString(), daysLeft: 0, due: true }]
   expect(metricsText([{ ...status, deliveries }])).toContain('member="db1",use="client app"} 1\n')
 })
+
+test('a machine that does not answer counts as not delivered, because its expiry date is unknown', () => {
+  const place = { client: 'app', host: 'db1', directory: '/d', notSeen: 'no route', differs: null }
+  const deliveries = [{ ...place, notAfter: null, daysLeft: null, due: false }]
+  expect(metricsText([{ ...status, deliveries }])).toMatch(/^etcd_deploy_certificate_delivered\{.*"db1".*\} 0$/m)
+})
