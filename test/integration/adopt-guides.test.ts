@@ -37,7 +37,7 @@ test.runIf(isIncluded('no download'))(
     await hostOutput(
       'node1',
       `mkdir ${tuned}; cat >${tuned}/tuned.conf; systemctl daemon-reload; systemctl restart etcd`,
-      '[Service]\nMemoryMax=1G\nEnvironment=GOGC=50\n',
+      '[Service]\nMemoryMax=1G\nEnvironment=GOGC=50\nLogsDirectory=etcd\nEnvironment=ETCD_LOG_OUTPUTS=/var/log/etcd/member.log\n',
     )
     const { answer } = await site.look()
     expect(answer?.members[0]?.tuning).toEqual(['Environment=GOGC=50', 'MemoryMax=1G'])
@@ -47,6 +47,8 @@ test.runIf(isIncluded('no download'))(
     site.useBinaries()
     await expectDone(site.run('adopt --convert', ...yes))
     await expectDone(site.run('plan --detailed-exitcode'))
+    await hostOutput('node1', 'test -s /var/log/etcd-main/member.log')
+    expect((await site.run('adopt --revert', 'nobody')).stdout).toContain('--revert: the inventory has no node nobody')
     expect(site.inventory()).toMatch(/binaries: \{\s*"?installed/)
     site.useBinaries({ file: (await oneRelease(answer?.members[0]?.version ?? '')).tarball })
     await expectDone(site.run('up', ...yes))

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { basename } from 'node:path/posix'
 import { flags, hasFlag, type Flag } from '../../etcd/flags.ts'
 import { isLoopback, placeIn } from '../../etcd/urls.ts'
 import { canonicalAddress } from '../../inventory/address.ts'
@@ -17,11 +18,11 @@ interface About {
 export function inventoryOf({ members }: Survey, { cluster, ssh }: About): Raw {
   const names = namesFor(members)
   const version = members.flatMap((member) => versionOf(member) ?? [])[0] ?? ''
-  const settings = members.map((member) => keptSettings(member, version))
+  const service = accountFor(cluster, members)
+  const settings = members.map((member) => keptSettings(member, version, service))
   const common = shared(settings)
   const data = members.map(({ etcd }) => etcd?.dataDir)
   const wal = members.map(({ etcd }) => parentOfLog(etcd?.walDir))
-  const service = accountFor(cluster, members)
   const paths = pathsFor(service, data, wal)
   const nodes = Object.fromEntries(
     members.map((member, index): [string, Raw] => {
@@ -128,15 +129,23 @@ function accountFor(cluster: string, members: readonly SurveyedMember[]): string
 }
 
 /** The settings that matter later. Those of a finished start and those that other keys of the inventory set are left out. */
-function keptSettings({ etcd }: SurveyedMember, version: string): Record<string, unknown> {
+function keptSettings({ etcd }: SurveyedMember, version: string, service: string): Record<string, unknown> {
   const found = Object.entries(etcd?.settings ?? {}).flatMap(([name, value]): [string, unknown][] => {
     const flag = Object.hasOwn(flags, name) ? (flags[name as keyof typeof flags] as Flag) : undefined
     if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined || !hasFlag(flag, version))
       return []
     if (usual[name] === value) return []
-    return [[name, readable(flag, value)]]
+    return [[name, readable(flag, name === 'log-outputs' ? withOwnLogFiles(value, service) : value)]]
   })
   return Object.fromEntries(found)
+}
+
+/** The new account may not write the log files of the previous one. systemd creates this directory for it. */
+function withOwnLogFiles(outputs: string, service: string): string {
+  const moved = outputs
+    .split(',')
+    .map((output) => (/^\/(?!dev\/)/.test(output) ? `/var/log/${service}/${basename(output)}` : output))
+  return [...new Set(moved)].join(',')
 }
 
 /** etcd's own defaults, which many guides write out. */
@@ -178,7 +187,7 @@ function shared(all: readonly Record<string, unknown>[]): Record<string, unknown
 /** One key after the other, with a comment where the value needs a reason. */
 export function inventoryText(raw: Raw, how: string): string {
   const entries = Object.entries(raw).map(([key, value]) => {
-    const comment = comments[key]
+    const comment = JSON.stringify(value).match(/"log-outputs":"[^"]*\/var\/log\//) ? movedLog : comments[key]
     return `${comment === undefined ? '' : `  // ${comment}\n`}  ${key}: ${sourceText(value, '  ')},\n`
   })
   return `import { defineInventory } from 'etcd-deploy'
@@ -189,6 +198,8 @@ export default defineInventory({
 ${entries.join('')}})
 `
 }
+
+const movedLog = 'as the members run now, but with the log file in a directory of the new account'
 
 const comments: Readonly<Record<string, string>> = {
   settings: 'as the members run now',

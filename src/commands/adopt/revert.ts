@@ -10,6 +10,7 @@ import { reached, reachedHosts, type ObservedState } from '../../observe/state.t
 import { openPki } from '../../pki/open.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { notConfirmed } from '../../session/confirm.ts'
+import { narrowed } from '../../session/inventory/find-node.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession } from '../../session/session.ts'
@@ -19,15 +20,16 @@ import { refuseUnread } from './unread-hosts.ts'
 
 /** Lets converted members run again as before. */
 export function revert(names: string, options: ChangeOptions): Promise<ExitCode> {
-  return withSession({ command: 'adopt --revert' }, { ...options, on: names }, async (session) => {
+  return withSession({ command: 'adopt --revert' }, options, async (session) => {
     const { cluster, ask, emit } = session
+    const named = narrowed(cluster, names, '--revert')
     const { seen } = await seeMembers(session)
     const runsAsBefore = (name: string): boolean => {
       const host = reached(seen, name)
       return host?.found !== undefined && readAdopted(cluster, host) === undefined
     }
     // A run that was interrupted may have returned some of them.
-    const on = new Set([...(session.on ?? [])].filter((name) => !runsAsBefore(name)))
+    const on = new Set([...(named ?? [])].filter((name) => !runsAsBefore(name)))
     if (on.size === 0) {
       emit({ type: 'note', message: `${names} runs as before already` })
       return exitCode.done

@@ -21,9 +21,9 @@ export function nodeNamed(
 }
 
 /** Parses `--on node1,node2`. */
-export function narrowed(cluster: Cluster, on: string | undefined): ReadonlySet<string> | undefined {
+export function narrowed(cluster: Cluster, on: string | undefined, option = '--on'): ReadonlySet<string> | undefined {
   if (on === undefined) return undefined
-  return new Set(on.split(',').map((name) => nodeNamed(cluster, name.trim(), { option: '--on' }).name))
+  return new Set(on.split(',').map((name) => nodeNamed(cluster, name.trim(), { option }).name))
 }
 
 function withoutNumber(name: string): string {
