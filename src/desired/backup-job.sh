@@ -19,6 +19,8 @@ number() { printf '%s\n' "$answer" | sed -n "s/.*\"$1\":\([0-9][0-9]*\).*/\1/p" 
 cause() { # output of etcdctl
   case $1 in *expired*) echo 'a certificate has expired; to renew it: etcd-deploy rotate-certs'; return ;; esac
   logged=$(printf '%s\n' "$1" | sed -n 's/.*"error":"\(.*\)".*/\1/p' | tail -n 1 | sed 's/.*desc = //; s/\\*"//g')
+  # With TLS 1.3 a rejected client may lose the connection before it reads the reason.
+  case ${cert:+$logged} in *'broken pipe'* | *'reset by peer'*) logged="$logged; if etcd-deploy status shows that a certificate has expired: etcd-deploy rotate-certs" ;; esac
   if [ "$logged" ]; then echo "$logged"; else printf '%s\n' "$1" | tail -n 1; fi
 }
 
@@ -34,7 +36,7 @@ choose() {
   from='' trouble=''
   for url in $others; do
     if ask "$url"; then from=$url; return 0; fi
-    case $answer in *'"member_id"'*) leader_url=$url ;; *) trouble=$answer ;; esac
+    case $answer in *'"member_id"'*) leader_url=$url ;; *) trouble=$trouble$answer ;; esac
   done
   if [ "${leader_url:-}" ]; then from=$leader_url; else from=$own; fi
   ask "$from" || :

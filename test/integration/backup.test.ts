@@ -21,12 +21,19 @@ let site: Site
 beforeAll(async () => {
   if (!included) return
   site = await newCluster(hosts, { backup })
+  // The timer of the first host would start a backup after a minute, in the middle of a test.
+  const later = '/run/systemd/system/etcd-backup.timer.d'
+  await hostOutput(
+    'node1',
+    `mkdir ${later}; printf '[Timer]\\nOnActiveSec=\\nOnActiveSec=1h\\n' >${later}/later.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`,
+  )
   await hostOutput('node1', 'for i in $(seq 50); do etcdctl put key$i value$i; done')
 })
 
 afterAll(async () => {
   if (!included) return
   site.remove()
+  await hostOutput('node1', 'rm -rf /run/systemd/system/etcd-backup.timer.d')
   await labReset(hosts)
 })
 
@@ -144,11 +151,12 @@ describe.runIf(included)('a backup that fails ends its unit with an error, and c
       await putExpiredCertificate('node1')
       expect(await saved('node1')).toEqual({
         result: 'exit-code',
-        journal: expect.stringMatching(/backup failed: no member answers: a certificate has expired.*rotate-certs/),
+        journal: expect.stringMatching(/backup failed: no member answers: .*has expired.*rotate-certs/),
       })
       const now = await site.run(['backup now', '--on', 'node1'])
       expect(now.code, now.stdout).toBe(1)
       expect(problemText(now)).toMatch(/expired[^]*rotate-certs/)
+      expect(problemText(now).match(/backup failed/g), 'only the lines of this run').toHaveLength(1)
       expect(await filesOn('node1')).toBe(before)
 
       site.edit({

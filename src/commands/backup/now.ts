@@ -57,7 +57,7 @@ const notInstalled = 5
 /** Prints the journal of this run, without the lines in which systemd repeats that it failed. */
 const start = `
 [ -e "/etc/systemd/system/$1" ] || exit 5
-began=$(date +%s) code=0
+began=$(date +%s.%6N) code=0
 systemctl start "$1" 2>/dev/null || code=1
 journalctl --sync 2>/dev/null || :
 journalctl -u "$1" --since "@$began" --no-pager -o cat 2>/dev/null | grep -v "^\\(Starting\\|Finished\\|Started\\|Stopped\\|Failed to start\\) \\|: Main process exited, code=exited\\|: Failed with result 'exit-code'" | tail -n 20 || :

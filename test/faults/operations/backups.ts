@@ -31,8 +31,13 @@ export const backupOperations: readonly Operation[] = [
   {
     command: 'backup now',
     clients: 'served',
+    async busyHost() {
+      const states = await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl is-active etcd-backup || :')))
+      return hosts[states.indexOf('activating\n')]
+    },
     async begin({ site }) {
-      site.edit({ backup })
+      // A slow copy keeps the job running until the fault comes.
+      site.edit({ backup: { ...backup, copyWith: ['sh', '-c', 'sleep 2', 'sh', '{file}'] } })
       await expectDone(site.run('up'))
       return {
         args: [],
