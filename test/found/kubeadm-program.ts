@@ -5,17 +5,19 @@ import { cache } from '../lab/folders.ts'
 import { mustRun } from '../lab/process.ts'
 import { architecture } from '../lab/releases/versions.ts'
 
+export const version = '1.34.3'
+
 /**
  * Builds kubeadm from the Go module of Kubernetes, which takes several minutes the first time. Returns its path in the lab's cache.
  */
-export async function kubeadmProgram(version: string): Promise<string> {
+export async function kubeadmProgram(): Promise<string> {
   const place = join(cache, 'kubeadm', version)
   const program = join(place, 'kubeadm')
   if (existsSync(program)) return program
   await mkdir(join(cache, 'kubeadm'), { recursive: true })
   const folder = await mkdtemp(join(cache, 'kubeadm', '.build-'))
   try {
-    await build(version, folder)
+    await build(folder)
     await mkdir(place, { recursive: true })
     await rename(join(folder, 'kubeadm'), program)
     return program
@@ -24,7 +26,7 @@ export async function kubeadmProgram(version: string): Promise<string> {
   }
 }
 
-async function build(version: string, folder: string): Promise<void> {
+async function build(folder: string): Promise<void> {
   const env = { CGO_ENABLED: '0', GOOS: 'linux', GOARCH: architecture, GOFLAGS: '-mod=mod', GOWORK: 'off' }
   const go = async (...args: string[]): Promise<string> =>
     mustRun('go', args, { cwd: folder, env, timeoutMs: 1_800_000 })

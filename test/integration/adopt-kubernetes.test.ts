@@ -1,13 +1,16 @@
-import { describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { kubeadmProgram } from '../found/kubeadm-program.ts'
 import { hostOutput, onHost } from '../lab/lab.ts'
 import { testAdoption } from './support/adoption.ts'
 import { includedKinds } from './support/is-included.ts'
 import { expectDone, problemText } from './support/run-events.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const
-const isIncluded = includedKinds('adopted Kubernetes', ['kubeadm', 'kubespray', 'kubespray-events', 'etcdadm'])
+// kubeadm is left to `test:full`, because its first build takes too long for `npm test`.
+const isIncluded = includedKinds<string>('adopted Kubernetes', ['kubespray', 'kubespray-events', 'etcdadm'])
 
 describe.runIf(isIncluded('kubeadm'))('kubeadm', () => {
+  beforeAll(async () => void (await kubeadmProgram()), 1_800_000)
   const site = testAdoption('kubeadm', hosts)
 
   test('the kube-apiserver of each host reaches its member as before', async () => {

@@ -31,7 +31,8 @@ describe.runIf(isIncluded('renumbered hosts'))('changed addresses', () => {
     await renumber()
     editByHand()
     const before = await footprints(hosts)
-    const up = await site.run('up')
+    // known_hosts has keys for these addresses only if an earlier test has added them.
+    const up = await site.run(['up', '--accept-new-host-keys'])
     expect(up.code, eventText(up)).toBe(3)
     expect(problemText(up)).toMatch(/etcd knows node1 at [^]*etcd-deploy change-ip/)
     expect(await footprints(hosts)).toEqual(before)

@@ -5,12 +5,11 @@ import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { LabError, mustRun } from '../../lab/process.ts'
 import type { ClientFiles, FoundKind } from '../found.ts'
 import { installKubelet } from '../kubelet/install.ts'
-import { kubeadmProgram } from '../kubeadm-program.ts'
+import { kubeadmProgram, version as kubernetes } from '../kubeadm-program.ts'
 import { installRelease, printed, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
 import { untilDone } from '../until-done.ts'
 
-const kubernetes = '1.34.3'
 const etcd = '3.6.16'
 const image = '/var/lib/containerd/images/etcd'
 const pki = '/etc/kubernetes/pki'
@@ -23,7 +22,8 @@ export const kubeadm: FoundKind = {
   async build(hosts) {
     const [first, ...others] = hosts
     if (first === undefined) throw new LabError('kubeadm needs a host')
-    await Promise.all(hosts.map(install))
+    const program = await kubeadmProgram()
+    await Promise.all(hosts.map((host) => install(host, program)))
     await writeMembersFiles(first, [first])
     const tls = await clientFiles(first)
     await startUnit(first, 'kubelet')
@@ -55,8 +55,7 @@ export const kubeadm: FoundKind = {
   },
 }
 
-async function install(host: NodeName): Promise<void> {
-  const program = await kubeadmProgram(kubernetes)
+async function install(host: NodeName, program: string): Promise<void> {
   await mustRun('docker', ['cp', program, `${labHost(host).container}:/usr/bin/kubeadm`])
   await installRelease(host, etcd, `${image}/usr/local/bin`)
   await installKubelet(host)
