@@ -1,8 +1,10 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { DeployError } from '../errors.ts'
 import type { SshTarget } from '../inventory/model.ts'
 import { bestOf } from './best-of.ts'
 import type { Attempting, LoginOptions } from './ssh2/client.ts'
 import { confirmOnce } from './known-hosts/confirm-once.ts'
+import { lookUp } from './known-hosts/host-key.ts'
 import type { Connected } from './connected.ts'
 import type { FindRoute } from './jump.ts'
 import { noneAnswered, type Failure } from './none-answered.ts'
@@ -28,7 +30,7 @@ export async function logInAtAny<C extends Connected, Way>(
       others: places.filter((place) => place !== target),
       ...(confirm && { confirmHostKey: confirm.at(index) }),
     }).finally(() => confirm?.settled(index))
-    return { abandon, connection }
+    return { target, abandon, connection }
   })
   const best = await bestOf(
     attempts.map(({ connection }) => connection),
@@ -39,6 +41,7 @@ export async function logInAtAny<C extends Connected, Way>(
     options.signal.throwIfAborted()
     throw whyNone(name, places, await Promise.allSettled(attempts.map(({ connection }) => connection)))
   }
+  await Promise.all(attempts.slice(attempts.indexOf(found) + 1).map(untilKeyIsSaved))
   for (const loser of attempts.filter((attempt) => attempt !== found)) {
     loser.abandon.abort()
     loser.connection.then(
@@ -51,6 +54,21 @@ export async function logInAtAny<C extends Connected, Way>(
 
 /** How long to wait for a preferred address after another one has answered. */
 const graceMs = 1000
+
+/** A login saves the host's key for a new address. The next command knows only that address, so this login must not be abandoned at once. */
+async function untilKeyIsSaved({
+  target,
+  connection,
+}: {
+  target: SshTarget
+  connection: Promise<unknown>
+}): Promise<void> {
+  const known = await lookUp(target).catch(() => undefined)
+  if (known?.lines.length === 0)
+    await Promise.race([connection.catch(() => {}), sleep(newAddressMs, undefined, { ref: false })])
+}
+
+const newAddressMs = 5000
 
 /** Removes duplicates: two names may lead to the same address in OpenSSH's configuration. */
 function distinct(targets: readonly SshTarget[]): SshTarget[] {

@@ -31,7 +31,7 @@ describe.runIf(isIncluded('renumbered hosts'))('changed addresses', () => {
     await renumber()
     editByHand()
     const before = await footprints(hosts)
-    // known_hosts has keys for these addresses only if an earlier test has added them.
+    // known_hosts has no keys for these addresses yet.
     const up = await site.run(['up', '--accept-new-host-keys'])
     expect(up.code, eventText(up)).toBe(3)
     expect(problemText(up)).toMatch(/etcd knows node1 at [^]*etcd-deploy change-ip/)

@@ -7,7 +7,7 @@ import { clearLeftovers } from './leftovers.ts'
 import { onHost } from './on-host.ts'
 import { engineWasKilled, stopEngine } from './own-engine.ts'
 import { LabError } from './process.ts'
-import { ensureState, forgetClusters } from './state.ts'
+import { ensureState, forgetClusters, forgetLearnedKeys } from './state.ts'
 import { currentSuite, defaultSuite, recordSuite, type Suite } from './suites.ts'
 
 export {
@@ -77,6 +77,7 @@ export async function labDown({ engine = false, say = () => {} }: { engine?: boo
     await docker(['network', 'rm', lab.LAB_PROJECT])
   }
   forgetClusters()
+  forgetLearnedKeys()
   recordSuite(defaultSuite)
   if (!engine) return
   const others = (await docker(['ps', '-q'])).stdout.split('\n').filter((line) => line !== '').length

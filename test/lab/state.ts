@@ -1,5 +1,15 @@
 import { randomBytes } from 'node:crypto'
-import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { folders } from './folders.ts'
 import { allHosts, labHost } from './hosts.ts'
@@ -39,6 +49,14 @@ export function ensureState(): void {
 /** Deletes the certificates of inventory.example.ts, because the hosts of its cluster no longer exist. */
 export function forgetClusters(): void {
   rmSync(stateFiles.pki, { recursive: true, force: true })
+}
+
+/** Removes the addresses that tests have added to known_hosts. With them, a test could pass here and fail on a new machine. */
+export function forgetLearnedKeys(): void {
+  const file = join(folders.state, 'known_hosts')
+  if (!existsSync(file)) return
+  const own = readFileSync(file, 'utf8').split('\n').slice(0, allHosts.length)
+  write('known_hosts', `${own.join('\n')}\n`)
 }
 
 function sshNames(name: (typeof allHosts)[number]): string {

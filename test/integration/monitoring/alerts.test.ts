@@ -78,7 +78,7 @@ test.runIf(has('backups'))('backups, certificates and the dashboard', long, asyn
 
 test.runIf(has('space'))('a full database and alarms, but no cancelled watches', long, async () => {
   const { site, cron, query, expectOnly, expectAlerts } = await watched({
-    settings: { 'quota-backend-bytes': '128MiB' },
+    settings: { 'quota-backend-bytes': '160MiB' },
   })
   await hostOutput('node1', 'for i in 1 2 3; do timeout 2 etcdctl watch key || :; done')
   await expect
@@ -100,7 +100,8 @@ test.runIf(has('space'))('a full database and alarms, but no cancelled watches',
   // etcd counts freed pages at a later commit.
   await hostOutput(
     'node1',
-    'for revision in 115 116 117; do etcdctl --command-timeout=60s compact --physical $revision; done',
+    `last=$(etcdctl get none -w fields | sed -n 's/^"Revision" : //p')
+    for back in 2 1 0; do etcdctl --command-timeout=60s compact --physical $((last - back)); done`,
   )
   await expectAlerts(['etcdDatabaseHighFragmentationRatio node1'])
   await post('maintenance/alarm', { action: 'ACTIVATE', alarm: 'CORRUPT' })

@@ -150,6 +150,14 @@ describe('the key of such a host', () => {
     await reached([fresh])
   })
 
+  it('is saved for the new address even if the old one answers faster', async () => {
+    const old = withFile((await sshServer({ key: ours, address: '127.0.0.2' })).target)
+    const fresh = withFile((await sshServer({ key: ours, silentMs: 700 })).target)
+    await known([old, ours])
+    await reached([old, fresh])
+    expect(readFileSync(file, 'utf8')).toBe(knownLine(old, ours) + knownLine(fresh, ours))
+  })
+
   it('is shown to the user only once if it is unknown and both addresses have it', async () => {
     const places = [
       withFile((await sshServer({ key: ours, loginMs: 300 })).target),
