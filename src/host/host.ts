@@ -81,7 +81,7 @@ export interface RunOptions {
   onLine?: (index: number, line: string) => void
   /** Receives the number of bytes of file content sent so far, and their total. */
   onUpload?: (sent: number, total: number) => void
-  /** Receives stdout instead of the result, for example a snapshot. Only with a single block. */
+  /** Receives stdout instead of the result, for example a snapshot. Only with a single block without files: under sudo, both need the one private pipe. */
   stdoutTo?: (chunk: Uint8Array) => void
   /**
    * Required for scripts that change the host: the script refuses to run if this run no longer holds the lock. Child processes are

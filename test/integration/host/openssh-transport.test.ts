@@ -230,10 +230,11 @@ exec "$@"
       mode: 0o600,
       ...owner,
     } as const
-    const script = { text: 'install_files; cat "$1"', args: [file.path], files: [file] }
+    const options = { what: 'test', signal: never, timeoutMs: 60_000 }
+    await host.run([{ text: 'install_files', files: [file] }], options)
     const back = createHash('sha256')
     const stdoutTo = (chunk: Uint8Array) => void back.update(chunk)
-    await host.run([script], { what: 'test', signal: never, timeoutMs: 60_000, stdoutTo })
+    await host.run([{ text: 'cat "$1"', args: [file.path] }], { ...options, stdoutTo })
     expect(back.digest('hex')).toBe(sha256)
   })
 
