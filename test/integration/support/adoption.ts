@@ -79,7 +79,7 @@ async function filesOf(hosts: readonly NodeName[]): Promise<string[]> {
     hosts.map((host) =>
       hostOutput(
         host,
-        `find / -xdev \\( -path /var/log -o -path /proc -o -path /sys -o -name member -o -name .cache \\) -prune -o \\
+        `find / -xdev \\( -path /var/log -o -path /proc -o -path /sys -o -name member -o -name '*.wal' -o -name .cache \\) -prune -o \\
            -type f -printf '%p %M %u:%g %T@\\n' | sort
          pgrep -ax etcd`,
       ),

@@ -15,7 +15,7 @@ test('results of an older program are marked, and its failures count as not trie
   // One run without a fault and seven other faults, and the run without a fault of every other operation.
   const all = 4 + 8 + operations.length - 1
   expect(page).toContain(
-    `**2 of ${all} passed, 1 with an older version of etcd-deploy and not tried again yet, 1 failed, ${all - 4} not tried yet, the events of`,
+    `**2 of ${all} passed with the commit below, 1 passed with an older version and were not tried again, 1 failed, ${all - 4} not tried yet, the events of`,
   )
   expect(page).toContain(
     '| restart | 4 | 1 passed, 1 passed with an older version, 1 FAILED, 1 not tried yet | not tried yet (event ',
