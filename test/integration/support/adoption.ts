@@ -28,7 +28,8 @@ export function testAdoption(kind: string, hosts: readonly NodeName[], ...flags:
     expect(answer?.members).toHaveLength(hosts.length)
     expect(answer?.obstacles).toEqual([])
     await expectDone(site.run('status'))
-    ids = await memberIds(site)
+    // The peer URL of this single member differs from the inventory until the conversion gives it TLS.
+    ids = await memberIds(site, kind === 'k3s' ? 4 : 0)
     expect(await filesOf(hosts)).toEqual(before)
   })
 
@@ -63,13 +64,13 @@ async function whileClientsWrite(site: FoundSite, work: () => Promise<Run>): Pro
   }
 }
 
-async function memberIds(site: FoundSite): Promise<string[]> {
-  return (await membersOf(site)).map(({ id }) => id).toSorted()
+async function memberIds(site: FoundSite, exitCode = 0): Promise<string[]> {
+  return (await membersOf(site, exitCode)).map(({ id }) => id).toSorted()
 }
 
-async function membersOf(site: FoundSite): Promise<{ name: string; id: string }[]> {
+async function membersOf(site: FoundSite, exitCode = 0): Promise<{ name: string; id: string }[]> {
   const { code, stdout, stderr } = await site.run('member list')
-  expect(code, stdout + stderr).toBe(0)
+  expect(code, stdout + stderr).toBe(exitCode)
   return (JSON.parse(stdout) as { members: { name: string; id: string }[] }).members
 }
 
