@@ -96,6 +96,14 @@ export const longTests = {
   'adopted Kubernetes': /adopt|\/found\//,
   'products that cannot be adopted': /adopt\/kinds/,
   'purged packages': /packages|data\/deleted/,
+  'checks before a restore': /snapshot|recover/,
+  'harmless backups': /backup/,
+  'repairs under an alarm': /commands\/(space|start)\//,
+  'keys of the v2 API': /upgrade|v2/,
+  'nightly jobs': /rotate-certs|deliver/,
+  'checks come first': /operation/,
+  'adopted settings': /adopt|\/found\//,
+  'hosts around an adopted etcd': /adopt|\/found\//,
 } as const satisfies Record<string, RegExp>
 
 export type LongTest = keyof typeof longTests
