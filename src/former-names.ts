@@ -1,6 +1,7 @@
-/** Old names of exports, for playbooks that were written for the first release. */
+/** Old names of exports, for inventories and playbooks that were written for earlier releases. */
 import type { DesiredMember, DesiredState } from './desired/state.ts'
 import type { Probe } from './engine/playbook.ts'
+import type { SubjectOptions } from './inventory/define.ts'
 import type { ObservedState } from './observe/state.ts'
 
 /** @deprecated `Probe` */
@@ -11,6 +12,8 @@ export type Seen = ObservedState
 export type Wanted = DesiredState
 /** @deprecated `DesiredMember` */
 export type MemberWanted = DesiredMember
+/** @deprecated `SubjectOptions` */
+export type ProviderOptions = SubjectOptions
 
 export {
   /** @deprecated `backUpData` */

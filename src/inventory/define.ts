@@ -165,7 +165,7 @@ export type BinariesSource =
   /** A directory on the hosts where the binaries are already installed; nothing is pushed. */
   | { installed: string }
 
-export interface ProviderOptions {
+export interface SubjectOptions {
   /** O of the certificate's subject. */
   organization?: string
   /** OU of the subject. */
@@ -184,7 +184,7 @@ export interface TlsOptions {
   /** Type of every new key. Default: `ecdsa-p256`. */
   key?: 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048' | 'rsa-3072' | 'rsa-4096'
   /** Subject fields of every certificate, the CA included. */
-  subject?: ProviderOptions
+  subject?: SubjectOptions
   /** Additional names and addresses in every member's server certificate. */
   sans?: string[]
   /** `each`: one certificate for each member (default); `shared`: one certificate that names all members. */
@@ -199,7 +199,7 @@ export interface TlsOptions {
   pki?: PkiOptions
 }
 
-export interface ClientCertificateOptions extends ProviderOptions {
+export interface ClientCertificateOptions extends SubjectOptions {
   /** Common name: the user in etcd, if its authentication is enabled. */
   cn: string
   /** Default: `leafDays`. */

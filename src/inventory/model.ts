@@ -1,6 +1,6 @@
 import type { FoundMember } from '../etcd/found/member.ts'
 import type { Secret } from '../secret.ts'
-import type { ClientCertificateOptions, ProviderOptions } from './define.ts'
+import type { ClientCertificateOptions, SubjectOptions } from './define.ts'
 
 /** The inventory after all checks, with defaults and converted units. All code except the loader uses this form. */
 export interface Cluster {
@@ -112,7 +112,7 @@ export interface Tls {
   /** Set only while TLS is being enabled: which connections still work without it. */
   plain?: { peers: boolean; clients: boolean }
   key: 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048' | 'rsa-3072' | 'rsa-4096'
-  subject: Provider
+  subject: Subject
   /** Additional names and addresses in every member's server certificate. */
   sans: string[]
   /** Whether all members share one certificate. */
@@ -123,7 +123,7 @@ export interface Tls {
   clients: Record<string, Omit<ClientCertificateOptions, 'deliver'>>
 }
 
-export type Provider = ProviderOptions
+export type Subject = SubjectOptions
 
 export interface Paths {
   /** Directory of etcd, etcdctl and etcdutl. */

@@ -1,5 +1,5 @@
 import { createPublicKey } from 'node:crypto'
-import type { Provider } from '../inventory/model.ts'
+import type { Subject } from '../inventory/model.ts'
 import type { Secret } from '../secret.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { keyPem, makeKey, type KeyAlgorithm } from './keys.ts'
@@ -16,7 +16,7 @@ export interface CaRequest {
   /** Counts the CAs of a cluster: two of them must not share a subject, or a verifier may pick the wrong one. */
   generation: number
   key: KeyAlgorithm
-  subject: Provider
+  subject: Subject
   notBefore: Date
   years: number
 }

@@ -1,7 +1,7 @@
-import type { Provider } from '../inventory/model.ts'
+import type { Subject } from '../inventory/model.ts'
 import { hexOf, signedFields, elements, type Element } from './der.ts'
 
-export type DistinguishedName = Provider & { cn?: string }
+export type DistinguishedName = Subject & { cn?: string }
 
 /**
  * The fields of a certificate's subject that an inventory can set. Node's `toLegacyObject` is no alternative: it ends the process if the

@@ -1,7 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import type { Name } from '@peculiar/x509'
 import { DeployError, refusedError } from '../errors.ts'
-import type { Provider } from '../inventory/model.ts'
+import type { Subject } from '../inventory/model.ts'
 import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { keyPem, makeKey, readKey, type KeyAlgorithm } from './keys.ts'
@@ -15,7 +15,7 @@ export type LeafKind = 'server' | 'peer' | 'client'
 export interface LeafRequest extends Sans, IssueTimes {
   kind: LeafKind
   cn: string
-  subject: Provider
+  subject: Subject
   key: KeyAlgorithm
   days: number
 }

@@ -1,4 +1,4 @@
-import type { Provider } from '../inventory/model.ts'
+import type { Subject } from '../inventory/model.ts'
 import type { KeyPair } from './ca.ts'
 import { matchesKey, signedBy, type Certificate, type DistinguishedName } from './certificate.ts'
 import { usagesOf, type LeafRequest } from './leaf.ts'
@@ -39,7 +39,7 @@ export function isDue(certificate: Certificate, now: Date): boolean {
   return daysLeft(certificate, now) < dueDays
 }
 
-const words: Record<keyof DistinguishedName | keyof Provider, string> = {
+const words: Record<keyof DistinguishedName | keyof Subject, string> = {
   cn: 'common name',
   organization: 'organization',
   organizationalUnit: 'organizational unit',
