@@ -91,6 +91,6 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     )
 }
 
-function commas(text: string, before: string[] = []): string[] {
-  return [...before, ...text.split(',').map((name) => name.trim())]
+function commas(text: string): string[] {
+  return text.split(',').map((name) => name.trim())
 }

@@ -26,6 +26,7 @@ import { addMonitoring } from './monitoring-program.ts'
 import type { ChangeOptions } from '../session/options.ts'
 import { addOwn } from './playbook-program.ts'
 import { addRecover } from './recover-program.ts'
+import { keepRepeatedOptions } from './repeated-options.ts'
 import { addRotateCerts } from './rotate-certs-program.ts'
 import { addSnapshot } from './snapshot-program.ts'
 import { addSpace } from './space-program.ts'
@@ -176,5 +177,6 @@ export function program(version: string, end: (code: number) => void): Command {
   addCerts(root, end)
   addOwn(root, end)
   addCompletion(root, end)
+  keepRepeatedOptions(root)
   return root
 }

@@ -23,12 +23,12 @@ export function commandNames(): string[] {
   return callable(program('0.0.0', () => {})).map(nameOf)
 }
 
-function nameOf(command: Command): string {
+export function nameOf(command: Command): string {
   const before = command.parent?.parent ? `${nameOf(command.parent)} ` : ''
   return `${before}${command.name()}`
 }
 
-function below(command: Command): Command[] {
+export function below(command: Command): Command[] {
   return command.commands.flatMap((each) => [each, ...below(each)])
 }
 

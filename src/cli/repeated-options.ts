@@ -1,0 +1,30 @@
+import type { Command, Option } from 'commander'
+
+/** The placeholders of options whose values are separated by commas. */
+const list = /<(nodes|members|list|names|kinds|old=new,\.\.\.)>/
+
+/** By itself, commander keeps only the last value of a repeated option. With this, lists add up, and other options must agree. */
+export function keepRepeatedOptions(command: Command): void {
+  for (const option of command.options) if (option.required || option.optional) watch(command, option)
+  for (const below of command.commands) keepRepeatedOptions(below)
+}
+
+export function isList(option: Option): boolean {
+  return list.test(option.flags)
+}
+
+function watch(command: Command, option: Option): void {
+  /** null stands for an option without its optional value. */
+  const given = new Set<string | null>()
+  // The listener of commander runs first, so each value has been validated.
+  command.on(`option:${option.name()}`, (text: string | null) => {
+    given.add(text)
+    if (given.size === 1) return
+    if (!isList(option)) {
+      const values = [...given].map((each) => (each === null ? 'without a value' : JSON.stringify(each)))
+      command.error(`error: ${option.long} is given twice, ${values.join(' and ')}: give it only once`)
+    }
+    const joined = [...given].join(',')
+    command.setOptionValue(option.attributeName(), option.parseArg?.(joined, undefined) ?? joined)
+  })
+}
