@@ -1,4 +1,4 @@
-import { closeSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, renameSync, rmSync, writeSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
@@ -9,20 +9,27 @@ import { jsonLine } from './json.ts'
 
 /** The log file of a run, for later questions. */
 export interface RunLog {
-  path: string
+  readonly path: string
   emit(event: RunEvent): void
   close(): void
   /** The reason why the log could not be written. A run never fails because of its log. */
   problem(): string | undefined
 }
 
+/** The limit holds for each series, so that a frequent cron job cannot push out the log of a failed upgrade. */
 const keptLogs = 50
 
-/** Writes each event immediately, so that the log of a killed run is complete. */
+/**
+ * Writes each event immediately, so that the log of a killed run is complete. The runs of one command on one cluster are a series. A run
+ * that changes a host moves to a series of its own, whose names end with `.changes.jsonl`.
+ */
 export function openRunLog(run: { command: string; cluster: string; env: Environment; now?: Date }): RunLog {
   const folder = logFolder(run.env)
   const date = (run.now ?? new Date()).toISOString().replaceAll(':', '')
-  const path = join(folder, `${date}-${inFileName(run.command)}-${inFileName(run.cluster)}.jsonl`)
+  const name = `${inFileName(run.command)}-${inFileName(run.cluster)}`
+  const pathIn = (series: string): string => join(folder, `${date}-${series}`)
+  const [reading, changing] = [`${name}.jsonl`, `${name}.changes.jsonl`]
+  let path = pathIn(reading)
   let file: number | undefined
   let problem: string | undefined
 
@@ -37,16 +44,24 @@ export function openRunLog(run: { command: string; cluster: string; env: Environ
 
   attempt(() => {
     makeDirectory(folder, 0o700)
-    removeOldest(folder, keptLogs - 1)
+    makeRoom(folder, reading)
     file = openSync(path, 'a', 0o600)
   })
   return {
-    path,
+    get path() {
+      return path
+    },
     emit(event) {
       // The progress of uploads has hundreds of events per second and is of no use later.
       if (file === undefined || (event.type === 'progress' && event.state === undefined)) return
       const open = file
-      attempt(() => writeSync(open, jsonLine(event, new Date())))
+      attempt(() => {
+        writeSync(open, jsonLine(event, new Date()))
+        if (event.type !== 'change-begin' || path === pathIn(changing)) return
+        makeRoom(folder, changing)
+        renameSync(path, pathIn(changing))
+        path = pathIn(changing)
+      })
     },
     close() {
       if (file !== undefined) closeSync(file)
@@ -63,11 +78,11 @@ function logFolder(env: Environment): string {
 }
 
 /** The names begin with the date, so they sort by time. */
-function removeOldest(folder: string, keep: number): void {
+function makeRoom(folder: string, series: string): void {
   const logs = readdirSync(folder)
-    .filter((name) => name.endsWith('.jsonl'))
+    .filter((name) => /^[\dT.-]+Z-(.*)/.exec(name)?.[1] === series)
     .toSorted()
-  for (const name of logs.slice(0, Math.max(0, logs.length - keep))) rmSync(join(folder, name), { force: true })
+  for (const name of logs.slice(0, 1 - keptLogs)) rmSync(join(folder, name), { force: true })
 }
 
 function inFileName(text: string): string {

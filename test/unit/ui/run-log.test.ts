@@ -53,6 +53,24 @@ test('the newest fifty logs and all other files are kept', () => {
   expect(readdirSync(runs)).toContain('0-note.txt')
 })
 
+test('frequent runs push out neither the logs of other commands nor those of runs with changes', () => {
+  const folder = stateFolder()
+  const env = { XDG_STATE_HOME: folder }
+  const at = (minute: number): Date => new Date(Date.UTC(2026, 2, 1, 12, minute))
+  const refused = openRunLog({ command: 'upgrade', cluster: 'prod', env, now: at(0) })
+  const changed = open(folder, at(1))
+  changed.emit({ type: 'change-begin', id: 'a', host: 'node1', what: 'restart', why: 'settings differ' })
+  changed.emit(event)
+  for (const log of [refused, changed]) log.close()
+  for (let minute = 2; minute < 60; minute += 1)
+    for (const command of ['status', 'up']) openRunLog({ command, cluster: 'prod', env, now: at(minute) }).close()
+  const logs = readdirSync(join(folder, 'etcd-deploy/runs'))
+  expect(logs).toHaveLength(102)
+  expect(logs).toContain('2026-03-01T120000.000Z-upgrade-prod.jsonl')
+  expect(logs).toContain('2026-03-01T120100.000Z-up-prod.changes.jsonl')
+  expect(readFileSync(changed.path, 'utf8').trim().split('\n')).toHaveLength(2)
+})
+
 test('a cluster name cannot lead out of the log directory', () => {
   const folder = stateFolder()
   const log = open(folder, new Date('2026-03-01T12:00:00Z'), '../../x y')
