@@ -1,4 +1,6 @@
 /** Old names of exports, for inventories and playbooks that were written for earlier releases. */
+import type { joinStages } from './commands/member/add-steps.ts'
+import type { leaveStages } from './commands/member/remove-steps.ts'
 import type { DesiredMember, DesiredState } from './desired/state.ts'
 import type { Probe } from './engine/playbook.ts'
 import type { SubjectOptions } from './inventory/define.ts'
@@ -12,6 +14,10 @@ export type Seen = ObservedState
 export type Wanted = DesiredState
 /** @deprecated `DesiredMember` */
 export type MemberWanted = DesiredMember
+/** @deprecated An element of the argument of `joinStages`. */
+export type JoinStage = Parameters<typeof joinStages>[0][number]
+/** @deprecated An element of the argument of `leaveStages`. */
+export type LeaveStage = Parameters<typeof leaveStages>[0][number]
 /** @deprecated `SubjectOptions` */
 export type ProviderOptions = SubjectOptions
 

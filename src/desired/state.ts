@@ -16,6 +16,8 @@ export interface DesiredState {
   ca?: CaTarget | undefined
   /** Restart all members that do not serve at the same time: with an expired CA, none can start alone. */
   restartTogether?: boolean
+  /** @deprecated Use `restartTogether`. Playbooks for the first release read this name. */
+  together?: true
   /** The member that this run adds to the cluster. */
   joins?: NodeName | undefined
   /** The member that this run removes from the cluster. It is no longer in the inventory. */

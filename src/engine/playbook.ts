@@ -61,6 +61,8 @@ export interface Step<W, S> {
   alone?: true
   /** Only this command may use the step, as it stops members or removes their files. The command asks the user first. */
   reservedFor?: string
+  /** @deprecated Use `reservedFor`. Playbooks for the first release have this name. */
+  onlyIn?: string
   /**
    * Returns the needed changes, without side effects. The engine calls it again after each wave, and applies changes that take a member
    * down one at a time.
@@ -84,6 +86,8 @@ export interface Stage<W, S, T = unknown> {
    * which they also do while no member is healthy.
    */
   waitUntilReached?: true
+  /** @deprecated Use `waitUntilReached`. Playbooks for the first release have this name. */
+  proven?: true
   /** The stage has begun, so the run does not stop again at the pause before it. */
   begun?(want: W, seen: S): boolean
   /** Tells the user what to do before the next stage. The run ends here, and `--continue` resumes it. */

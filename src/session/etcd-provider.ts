@@ -139,6 +139,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     const ready = mayWrite ? await this.#pki.write(store, seen, formation, cluster) : store
     this.#ready = ready
     if (binaries === 'not-at-hand' && purpose === 'glance') return undefined
+    const restartTogether = rotation?.restartTogether === true || target === 'find each other'
     return {
       cluster,
       formation,
@@ -147,7 +148,8 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       joins,
       restores,
       leaves: leaves && { name: leaves.name, id: leaves.id, ...(leaves.node?.paths && { paths: leaves.node.paths }) },
-      restartTogether: rotation?.restartTogether === true || target === 'find each other',
+      restartTogether,
+      ...(restartTogether && { together: true as const }),
       members: membersWanted({
         cluster,
         seen,

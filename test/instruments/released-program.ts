@@ -4,34 +4,44 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { run } from '../lab/process.ts'
 
-/** This commit counts as the first release, and everything made for it must still work. */
-const released = '44f7c1b'
+/** These commits count as releases, and everything made for them must still work. */
+export const releasedCommits = ['44f7c1b', '5dedf8e5'] as const
+export type ReleasedCommit = (typeof releasedCommits)[number]
+
 const repository = fileURLToPath(new URL('../..', import.meta.url))
 
-export interface ReleasedProgram {
+export interface ReleasedSource {
   folder: string
-  /** The `program` for `runEtcdDeploy`. */
-  program: string
   remove(): void
 }
 
-/** A clone without history (`git clone --depth 1`) lacks this commit. */
-export async function hasReleasedCommit(): Promise<boolean> {
-  const { code } = await run('git', ['cat-file', '-e', `${released}^{commit}`], { cwd: repository })
+export interface ReleasedProgram extends ReleasedSource {
+  /** The `program` for `runEtcdDeploy`. */
+  program: string
+}
+
+/** A clone without history (`git clone --depth 1`) lacks these commits. */
+export async function hasReleasedCommits(): Promise<boolean> {
+  const { code } = await run('git', ['cat-file', '-e', `${releasedCommits[0]}^{commit}`], { cwd: repository })
   return code === 0
 }
 
-/** Builds the program from the git history with the packages of this clone. */
-export async function buildReleasedProgram(): Promise<ReleasedProgram> {
+/** Unpacks the commit from the git history, with the packages of this clone. */
+export async function releasedSource(commit: ReleasedCommit): Promise<ReleasedSource> {
   const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-released-'))
   const archive = join(folder, 'source.tar')
-  await succeed('git', ['archive', '--output', archive, released], repository)
+  await succeed('git', ['archive', '--output', archive, commit], repository)
   await succeed('tar', ['-xf', archive], folder)
   symlinkSync(join(repository, 'node_modules'), join(folder, 'node_modules'))
-  await succeed(process.execPath, ['bundle.ts'], folder)
-  const program = join(folder, 'bin', 'etcd-deploy.js')
-  if (!existsSync(program)) throw new Error(`${released} has no ${program}`)
-  return { folder, program, remove: () => rmSync(folder, { recursive: true, force: true }) }
+  return { folder, remove: () => rmSync(folder, { recursive: true, force: true }) }
+}
+
+export async function buildReleasedProgram(commit: ReleasedCommit): Promise<ReleasedProgram> {
+  const source = await releasedSource(commit)
+  await succeed(process.execPath, ['bundle.ts'], source.folder)
+  const program = join(source.folder, 'bin', 'etcd-deploy.js')
+  if (!existsSync(program)) throw new Error(`${commit} has no ${program}`)
+  return { ...source, program }
 }
 
 async function succeed(program: string, args: string[], cwd: string): Promise<void> {

@@ -1,10 +1,14 @@
 import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startRecorder } from '../instruments/recorder.ts'
 import { expectUnharmed } from '../instruments/expect-unharmed.ts'
-import { buildReleasedProgram, hasReleasedCommit, type ReleasedProgram } from '../instruments/released-program.ts'
+import {
+  buildReleasedProgram,
+  hasReleasedCommits,
+  releasedCommits,
+  type ReleasedProgram,
+} from '../instruments/released-program.ts'
 import { runEtcdDeploy, type Run } from '../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../lab/lab.ts'
 import { clientsOf, expectHealthy } from './support/cluster.ts'
@@ -12,34 +16,131 @@ import { startTimes } from './support/served-certificates.ts'
 import { newSite, type Site } from './support/site.ts'
 import { expectDone, eventText } from './support/run-events.ts'
 
-// The first release creates files, operations, snapshots and output, and the current program must accept them. The tests depend on each
-// other.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const has = await hasReleasedCommit()
-let old: ReleasedProgram
-let site: Site
-let snapshot: string
-/** Maps each command to the keys that the first release printed. */
-const printed = new Map<string, Set<string>>()
 
-beforeAll(async () => {
-  if (!has) return
-  await labReset(hosts)
-  old = await buildReleasedProgram()
-  site = await newSite({ nodes: hosts, tls: { clients: { app: { cn: 'app' } } } })
-  snapshot = join(site.folder, 'backup.db')
-}, 120_000)
+// Each release creates files, operations, snapshots and output, and the current program must accept them. The tests depend on each other.
+// test/unit/released compares the exports and the command lines.
+describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (commit) => {
+  const hasBackups = commit !== '44f7c1b'
+  let old: ReleasedProgram
+  let site: Site
+  let snapshot: string
+  /** Maps each command to the keys that the release printed. */
+  const printed = new Map<string, Set<string>>()
 
-afterAll(async () => {
-  if (!has) return
-  old.remove()
-  site.remove()
-  await labReset(hosts)
+  beforeAll(async () => {
+    await labReset(hosts)
+    old = await buildReleasedProgram(commit)
+    site = await newSite({
+      nodes: hosts,
+      tls: { clients: { app: { cn: 'app' } } },
+      ...(hasBackups && { backup: { every: '6h' } }),
+    })
+    snapshot = join(site.folder, 'backup.db')
+  }, 120_000)
+
+  afterAll(async () => {
+    old.remove()
+    site.remove()
+    await labReset(hosts)
+  })
+
+  function released(command: string | string[]): Promise<Run> {
+    return site.run(command, { program: old.program })
+  }
+
+  const answers = [
+    'status',
+    'plan',
+    'endpoints',
+    'certs list',
+    'inventory',
+    'snapshot status',
+    ...(hasBackups ? ['backup list', 'member list', 'space'] : []),
+  ]
+
+  async function answersOf(program?: string): Promise<Map<string, Set<string>>> {
+    const found = new Map<string, Set<string>>()
+    for (const command of answers) {
+      // This command needs no inventory.
+      const args = command === 'snapshot status' ? [snapshot] : ['-i', site.file]
+      const ran = await runEtcdDeploy([...command.split(' '), ...args, '--json'], {
+        timeoutMs: 60_000,
+        env: site.env,
+        ...(program === undefined ? {} : { program }),
+      })
+      expect(ran.code, `${command}: ${eventText(ran)}`).toBe(0)
+      found.set(command, keysPrinted(ran))
+    }
+    return found
+  }
+
+  test('up leaves the members of a cluster of the release running', { timeout: 180_000 }, async () => {
+    const up = await released('up')
+    expect(up.code, eventText(up)).toBe(0)
+    printed.set('up', keysPrinted(up))
+    await hostOutput('node1', 'etcdctl put kept before')
+    await expectDone(released(['snapshot save', snapshot]))
+    if (hasBackups) await expectDone(released('backup now'))
+    await hostOutput('node1', 'etcdctl put kept after')
+    for (const [command, keys] of await answersOf(old.program)) printed.set(command, keys)
+
+    const before = await startTimes(hosts)
+    const recorder = await startRecorder(await clientsOf(site))
+    const again = await site.run('up')
+    expect(again.code, eventText(again)).toBe(0)
+    expectUnharmed(await recorder.stop(), { longestGapMs: 1000 })
+    expect(await startTimes(hosts)).toEqual(before)
+  })
+
+  test('every key of --json still exists', async () => {
+    const now = await answersOf()
+    for (const command of answers) {
+      const missing = [...(printed.get(command) ?? [])].filter((key) => !now.get(command)?.has(key))
+      expect(missing, `${command} --json`).toEqual([])
+    }
+  })
+
+  test('a CA rotation that the release paused is completed', { timeout: 180_000 }, async () => {
+    const begun = await released(['rotate-certs', '--ca'])
+    expect(begun.code, eventText(begun)).toBe(0)
+    expect(begun.events.some(({ type }) => type === 'pause')).toBe(true)
+
+    const paused = await site.run('status')
+    expect(JSON.parse(paused.stdout), eventText(paused)).toMatchObject({
+      operation: { name: 'rotate-certs --ca' },
+    })
+    let run: Run
+    do {
+      run = await site.run(['rotate-certs', '--ca', '--continue'])
+      expect(run.code, eventText(run)).toBe(0)
+    } while (run.events.some(({ type }) => type === 'pause'))
+    await expectHealthy('node1')
+    expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ operation: null })
+  })
+
+  test('a playbook written for the release runs', async () => {
+    const playbook = join(site.folder, 'chrony.ts')
+    copyFileSync(join(old.folder, 'docs/examples/chrony.ts'), playbook)
+    const run = await runEtcdDeploy(['run', playbook, site.file, '--dry-run', '--json'], {
+      timeoutMs: 60_000,
+      env: site.env,
+    })
+    expect(run.code, eventText(run)).toBe(0)
+    expect(run.stdout).toContain('chrony is not installed')
+  })
+
+  if (hasBackups)
+    test('a backup of the release passes its test', async () => {
+      await expectDone(site.run(['snapshot test', '--latest']))
+    })
+
+  test('a snapshot of the release is restored', { timeout: 180_000 }, async () => {
+    await expectDone(site.run(['down', '--yes']))
+    await expectDone(site.run(['snapshot restore', snapshot]))
+    expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('before\n')
+  })
 })
-
-function released(command: string | string[]): Promise<Run> {
-  return site.run(command, { program: old.program })
-}
 
 /** Returns the path of each value. All elements of a list share one path, and so do all hosts. */
 function keysIn(value: unknown, path = ''): string[] {
@@ -61,88 +162,3 @@ function keysPrinted({ stdout }: Run): Set<string> {
     }),
   )
 }
-
-const answers = ['status', 'plan', 'endpoints', 'certs list', 'inventory', 'snapshot status']
-
-async function answersOf(program?: string): Promise<Map<string, Set<string>>> {
-  const found = new Map<string, Set<string>>()
-  for (const command of answers) {
-    // This command needs no inventory.
-    const args = command === 'snapshot status' ? [snapshot] : ['-i', site.file]
-    const ran = await runEtcdDeploy([...command.split(' '), ...args, '--json'], {
-      timeoutMs: 60_000,
-      env: site.env,
-      ...(program === undefined ? {} : { program }),
-    })
-    expect(ran.code, `${command}: ${eventText(ran)}`).toBe(0)
-    found.set(command, keysPrinted(ran))
-  }
-  return found
-}
-
-test.runIf(has)('up leaves the members of a cluster of the first release running', { timeout: 180_000 }, async () => {
-  const up = await released('up')
-  expect(up.code, eventText(up)).toBe(0)
-  printed.set('up', keysPrinted(up))
-  await hostOutput('node1', 'etcdctl put kept before')
-  await expectDone(released(['snapshot save', snapshot]))
-  await hostOutput('node1', 'etcdctl put kept after')
-  for (const [command, keys] of await answersOf(old.program)) printed.set(command, keys)
-
-  const before = await startTimes(hosts)
-  const recorder = await startRecorder(await clientsOf(site))
-  const again = await site.run('up')
-  expect(again.code, eventText(again)).toBe(0)
-  expectUnharmed(await recorder.stop(), { longestGapMs: 1000 })
-  expect(await startTimes(hosts)).toEqual(before)
-})
-
-test.runIf(has)('every key of --json still exists', async () => {
-  const now = await answersOf()
-  for (const command of answers) {
-    const missing = [...(printed.get(command) ?? [])].filter((key) => !now.get(command)?.has(key))
-    expect(missing, `${command} --json`).toEqual([])
-  }
-})
-
-test.runIf(has)('a CA rotation that the first release paused is completed', { timeout: 180_000 }, async () => {
-  const begun = await released(['rotate-certs', '--ca'])
-  expect(begun.code, eventText(begun)).toBe(0)
-  expect(begun.events.some(({ type }) => type === 'pause')).toBe(true)
-
-  const paused = await site.run('status')
-  expect(JSON.parse(paused.stdout), eventText(paused)).toMatchObject({
-    operation: { name: 'rotate-certs --ca' },
-  })
-  let run: Run
-  do {
-    run = await site.run(['rotate-certs', '--ca', '--continue'])
-    expect(run.code, eventText(run)).toBe(0)
-  } while (run.events.some(({ type }) => type === 'pause'))
-  await expectHealthy('node1')
-  expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ operation: null })
-})
-
-test.runIf(has)('a playbook written for the first release runs', async () => {
-  const playbook = join(site.folder, 'chrony.ts')
-  copyFileSync(join(old.folder, 'docs/examples/chrony.ts'), playbook)
-  const run = await runEtcdDeploy(['run', playbook, site.file, '--dry-run', '--json'], {
-    timeoutMs: 60_000,
-    env: site.env,
-  })
-  expect(run.code, eventText(run)).toBe(0)
-  expect(run.stdout).toContain('chrony is not installed')
-})
-
-test.runIf(has)('every export of the first release still exists', async () => {
-  const exportsIn = async (folder: string): Promise<string[]> =>
-    Object.keys((await import(pathToFileURL(join(folder, 'dist/bundle/index.js')).href)) as object)
-  const now = new Set(await exportsIn(join(import.meta.dirname, '../..')))
-  expect((await exportsIn(old.folder)).filter((name) => !now.has(name))).toEqual([])
-})
-
-test.runIf(has)('a snapshot of the first release is restored', { timeout: 180_000 }, async () => {
-  await expectDone(site.run(['down', '--yes']))
-  await expectDone(site.run(['snapshot restore', snapshot]))
-  expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('before\n')
-})

@@ -88,7 +88,7 @@ async function fileAt(path: string): Promise<string> {
 }
 
 /** Step fields of the first release, with their current names. */
-const currentNames: Partial<Record<string, string>> = { look: 'probe', alone: 'barrier' }
+const currentNames: Partial<Record<string, string>> = { look: 'probe', alone: 'barrier', onlyIn: 'reservedFor' }
 
 /** Renames old step fields of an exported playbook. It does not change values of another shape, because `playbookProblems` reports them. */
 export function withCurrentFields(exported: unknown): unknown {
