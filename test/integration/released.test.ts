@@ -130,10 +130,10 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
     expect(run.stdout).toContain('chrony is not installed')
   })
 
-  if (hasBackups)
-    test('a backup of the release passes its test', async () => {
-      await expectDone(site.run(['snapshot test', '--latest']))
-    })
+  test('the snapshots of the release pass their test', async () => {
+    for (const source of [snapshot, ...(hasBackups ? ['--latest'] : [])])
+      await expectDone(site.run(['snapshot test', source]))
+  })
 
   test('a snapshot of the release is restored', { timeout: 180_000 }, async () => {
     await expectDone(site.run(['down', '--yes']))
