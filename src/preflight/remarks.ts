@@ -4,6 +4,7 @@ import { warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { newerFiles, newerText } from '../observe/newer-files.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
+import { v2Warnings } from '../observe/v2-keys.ts'
 
 /**
  * Facts about hosts and running members that `plan` and `status` report although `up` would change nothing. `after`: the predicted state
@@ -36,6 +37,7 @@ export function memberRemarks(cluster: Cluster, seen: ObservedState, after = see
       'more than half of the database is free space, left by deleted keys',
       'to return it to the disk: etcd-deploy space --reclaim',
     ),
+    ...v2Warnings(seen),
   ]
 }
 

@@ -1,6 +1,7 @@
 import { exitCode, type ExitCode } from '../../errors.ts'
 import { isClientRevoked } from '../../desired/revoked-clients.ts'
 import type { Cluster } from '../../inventory/model.ts'
+import { tellV2Keys } from '../../observe/v2-keys.ts'
 import { leafPath } from '../../pki/files.ts'
 import { openPki } from '../../pki/open.ts'
 import { deliverIfAny } from '../../session/delivery/if-any.ts'
@@ -24,6 +25,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
       message: `to print the settings for etcdctl, kube-apiserver, kubeadm or k3s, run: ${command}`,
     })
     tellAlarms(session, seen)
+    tellV2Keys(session, seen)
     await deliverIfAny(session, options, 'failures')
     reportGone(session, gone)
     return exitCode.done

@@ -1,10 +1,18 @@
-# Each line begins with the name of its answer, because the answers arrive in any order.
+# Each line begins with the name of its answer, because the answers arrive in any order. Arguments: those of use-member.sh, the ports of
+# the peers, then the directories of the data and of the log if the release has the v2 API.
 
 . ../use-member.sh
+. ./v2-keys.sh
 
+v2_data=${2:-} v2_wal=${3:-}
+tell_v2() { sed -n "s|^/|v2 $1 /|p" | head -n 4; }
+ask_v2_data() { [ -z "$v2_data" ] || stored_v2_keys "$v2_data" "$v2_wal" "$pid" | tell_v2 stored; }
+ask_v2() {
+  if keys=$(served_v2_keys "$etcdctl"); then echo 'v2 served'; printf '%s\n' "$keys" | tell_v2 served; else ask_v2_data; fi
+}
 read_unit
-case $active in active | activating | reloading) ;; *) exit 0 ;; esac
-[ -x "$etcdctl" ] || exit 0
+case $active in active | activating | reloading) ;; *) ask_v2_data; exit 0 ;; esac
+[ -x "$etcdctl" ] || { ask_v2_data; exit 0; }
 point_to_member
 # These answers are small. Without garbage collection and further threads, etcdctl needs a quarter less CPU time.
 export GOGC=off GOMAXPROCS=1
@@ -33,4 +41,5 @@ ask_status() {
 }
 ask members member list -w json &
 ask_status &
+[ -z "$v2_data" ] || ask_v2 &
 wait

@@ -3,6 +3,8 @@ import type { Cluster, Node } from '../../inventory/model.ts'
 import type { Probe } from '../../engine/playbook.ts'
 import { backupFilesOf, enabledBy, layoutOf, possibleWrappers } from '../../etcd/layout.ts'
 import { listenersOf } from '../../etcd/listeners.ts'
+import { atLeast } from '../../etcd/versions.ts'
+import { logDirOf } from '../v2-keys.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
 import type { HostSeen, ReachedHost } from '../state.ts'
@@ -115,7 +117,9 @@ function settled({ kernel, machine, systemd, hostNames, added, sudoPath = [] }: 
 /** Asks the member with its host's etcdctl. All requests run at the same time, and none takes longer than a few seconds. */
 export function etcdProbe(cluster: Cluster, node: Node): Probe {
   const ports = cluster.nodes.filter(({ name }) => name !== node.name).map(({ peer }) => portInHex(peer.port))
-  const args = [...memberAccess(cluster, node), [...new Set(ports)].join('|')]
+  const own = clusterOn(cluster, node)
+  const v2 = atLeast(cluster.version, '3.6') ? [] : [own.paths.data, logDirOf(own)]
+  const args = [...memberAccess(cluster, node), [...new Set(ports)].join('|'), ...v2]
   return { name: 'etcd', script: { text: etcdScript, args } }
 }
 

@@ -9,6 +9,7 @@ import { DeployError } from '../../errors.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { isHealthy, isLeader, voters } from '../../observe/members.ts'
 import { reached, type ReachedHost, type ObservedState } from '../../observe/state.ts'
+import { tellV2Keys } from '../../observe/v2-keys.ts'
 
 export type { SavedSnapshot } from './download.ts'
 
@@ -30,6 +31,7 @@ export async function takeSnapshot(
       type: 'warning',
       message: `the cluster has no quorum: the snapshot has the data of ${name}, which may lack the last writes`,
     })
+  tellV2Keys(context, seen)
   const host = hostOf(connections, name)
   const named = { id: 'snapshot', what: `save a snapshot through ${name}` }
   const onProgress = (done: number, total: number): void =>
