@@ -33,6 +33,8 @@ export interface ClusterChange {
   adopts?: true
   /** Bootstraps the cluster with this data. */
   restores?: SnapshotWanted
+  /** The inputs that the steps use, so that no other one can stop the run. By default all, and none if the run writes no files. */
+  uses?: { binaries: boolean; backupSecrets: boolean }
   /** Names of the unfinished operations that this run resumes or suspends; any other one refuses the run. */
   operation?: string | readonly string[]
 }

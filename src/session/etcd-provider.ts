@@ -135,7 +135,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       return undefined
     const mayWrite = purpose === 'apply' && this.#options.may !== 'restart'
     // Gets the binaries first, so that no CA is created if they are missing.
-    const binaries = await this.#getBinaries(seen, mayWrite)
+    const binaries = this.#uses('binaries') ? await this.#getBinaries(seen, mayWrite) : undefined
     const ready = mayWrite ? await this.#pki.write(store, seen, formation, cluster) : store
     this.#ready = ready
     if (binaries === 'not-at-hand' && purpose === 'glance') return undefined
@@ -180,11 +180,15 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return withTlsStage(this.#cluster, isTlsTarget(target) ? target : 'both for clients')
   }
 
+  #uses(input: 'binaries' | 'backupSecrets'): boolean {
+    return this.#options.uses?.[input] ?? this.#options.may !== 'restart'
+  }
+
   async #backupSecrets(): Promise<ReadonlyMap<string, Secret>> {
     const { reveal } = this.#options
     const sources = Object.entries(this.#cluster.backup?.secrets ?? {})
     // `status` reads no secrets, and only compares the other files.
-    if (reveal === undefined) return new Map()
+    if (reveal === undefined || !this.#uses('backupSecrets')) return new Map()
     return new Map(await Promise.all(sources.map(async ([name, source]) => [name, await reveal(source)] as const)))
   }
 
