@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { nextWave } from '../../../src/engine/plan.ts'
 import { leaveCluster } from '../../../src/commands/member/remove-steps.ts'
-import type { ObservedState } from '../../../src/observe/state.ts'
+import { withHost, type ObservedState } from '../../../src/observe/state.ts'
 import { adds, cases, removes, replaces } from './quorum-cases.ts'
 import { formed, mixtures, ofSize, seenIn, type Mixture } from './quorum-states.ts'
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
@@ -72,7 +72,7 @@ describe('the properties can fail', () => {
       const { playbook, inventory, from, at } = caseOf(all(3))
       const taken = playbook.stages.flatMap((stage) => {
         const want = wanted(at?.(stage.target) ?? inventory, from, formed)
-        return stage.steps.flatMap((step) => interrupted(nextWave([step], want, from)))
+        return stage.steps.flatMap((step) => interrupted(nextWave([step], want, from), from))
       })
       expect(taken.length).toBeGreaterThan(0)
     },
@@ -107,7 +107,8 @@ describe('the properties can fail', () => {
         why: '',
         script: { text: '' },
         timeoutMs: 1,
-        predict: (seen: ObservedState) => seen,
+        predict: (seen: ObservedState) =>
+          withHost(seen, host, (on) => ({ ...on, process: on.process && { ...on.process } })),
       }),
     ]
     const healthy = seenIn(of, all(3))

@@ -3,8 +3,9 @@ import { DeployError } from '../../../src/errors.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import type { Playbook } from '../../../src/playbook.ts'
 import { guard } from '../../../src/preflight/quorum/restart.ts'
-import type { ReachedHost, ObservedState } from '../../../src/observe/state.ts'
+import { reached, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
 import type { StageTarget } from '../../../src/desired/state.ts'
+import { startLearner, startMember, waitForMember } from '../../../src/steps/scripts/start-and-restart.ts'
 import { formed } from './quorum-states.ts'
 import { wanted } from '../desired/samples.ts'
 
@@ -41,9 +42,17 @@ function stateOf(on: ReachedHost | undefined): Voting {
   return on.etcd?.status !== undefined && on.etcd.status.leader === undefined ? 'down' : 'may vote'
 }
 
-/** Finds interrupted members by the action on the host, independent of `takesDown`. */
-export function interrupted(wave: Wave<ObservedState>): string[] {
-  return wave.filter(({ what }) => /^(restart|stop)\b/.test(what)).map(({ host }) => host)
+/** Finds the members whose process a change ends or replaces, independent of `takesDown` and of the wording. */
+export function interrupted(wave: Wave<ObservedState>, before: ObservedState): string[] {
+  // These scripts leave a process alone, although they predict a healthy one.
+  const harmless = new Set([startMember, startLearner, waitForMember])
+  return wave
+    .filter((change) => {
+      const running = reached(before, change.host)?.process
+      const isReplaced = running !== undefined && reached(change.predict(before), change.host)?.process !== running
+      return isReplaced && !harmless.has(change.script.text)
+    })
+    .map(({ host }) => host)
 }
 
 const majority = (count: number): number => Math.floor(count / 2) + 1
@@ -89,7 +98,7 @@ function planned(plan: () => Wave<ObservedState>): Wave<ObservedState> | 'refuse
 
 export function harmOf(before: ObservedState, wave: Wave<ObservedState>): string | undefined {
   const voters = voting(before)
-  const gone = interrupted(wave)
+  const gone = interrupted(wave, before)
   const spent = gone.filter((name) => ['healthy', 'may vote'].includes(voters.get(name) ?? 'down'))
   if (spent.length > 0 && count(voters, gone) < majority(voters.size))
     return `${gone.join(', ')} down: ${count(voters, gone)} healthy of ${voters.size} left`
