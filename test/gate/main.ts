@@ -1,7 +1,10 @@
 import { parseArgs } from 'node:util'
+import { labReset } from '../lab/lab.ts'
 import { bringUpLab } from './lab.ts'
 import { chooseLongTests, recentlyChanged } from './long-tests.ts'
 import { testOtherSuites } from './other-suites.ts'
+import { repeatFailed } from './repeat.ts'
+import type { FileResult } from './reporter.ts'
 import { shellScripts } from './shell-scripts.ts'
 import { shellcheck } from './shellcheck.ts'
 import { countsText, npmScript, stage, stageLine, total, type Counts, type Stage } from './stage.ts'
@@ -23,6 +26,8 @@ process.chdir(new URL('../..', import.meta.url).pathname)
 const stages: Stage[] = []
 /** Each line contains the reason. */
 const skipped: string[] = []
+const unstable: string[] = []
+const files: FileResult[] = []
 
 console.log(`${values.full ? 'everything' : 'a sample of the tests of test:full'}; repeat with SEED=${seed}`)
 if (!values.full) console.log(`Long integration tests: ${long.join(', ')}`)
@@ -32,10 +37,10 @@ stages.push(await stage('shell scripts', checkShell))
 stages.push(await stage('format', () => npmScript('format:check')))
 stages.push(await stage('unused code', () => npmScript('unused')))
 stages.push(await stage('build', () => npmScript('build')))
-await tests('unit')
+await tests('unit tests', () => runProject('unit', env))
 if (total(stages).failed > 0) skipped.push('lab, integration tests: fix the failures above first')
 else if (await lab()) {
-  await tests('integration')
+  await tests('integration tests', integrationTests)
   if (values.full) stages.push(...(await testOtherSuites(env, only)))
 }
 await tellEnd()
@@ -68,21 +73,43 @@ async function lab(): Promise<boolean> {
   return ended.passed > 0
 }
 
-async function tests(project: string): Promise<void> {
-  const ended = await stage(`${project} tests`, async () => {
-    const { skippedTests, ...counts } = await runProject(project, env, project === 'integration' ? only : [])
-    skipped.push(...skippedTests.map(({ name, reason }) => `${name}: ${reason}`))
-    return counts
+async function tests(name: string, run: () => Promise<FileResult[]>): Promise<void> {
+  const ended = await stage(name, async () => {
+    const results = await run()
+    const skippedTests = results.flatMap((result) => result.skippedTests)
+    skipped.push(...skippedTests.map((test) => `${test.name}: ${test.reason}`))
+    files.push(...results)
+    return total(results)
   })
   stages.push(ended)
 }
 
+async function integrationTests(): Promise<FileResult[]> {
+  const repeated = await repeatFailed(await runProject('integration', env, only), async (file) => {
+    console.log(`\n▸ ${file} has failed, and runs again on new hosts`)
+    await labReset()
+    return runProject('integration', env, [file])
+  })
+  unstable.push(...repeated.unstable)
+  return repeated.results
+}
+
 async function tellEnd(): Promise<void> {
   const all = total(stages)
+  const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, 10)
+  printList('Skipped', skipped)
+  printList(
+    'Slowest files',
+    slowest.map(({ file, seconds }) => `${seconds.toFixed(0).padStart(4)} s  ${file}`),
+  )
+  printList('Unstable, as they passed only at the second try; mend them next', unstable)
   console.log(`\n${stages.map(stageLine).join('\n')}`)
-  if (skipped.length > 0) console.log(`\nSkipped:\n${skipped.map((line) => `  ${line}`).join('\n')}`)
   console.log(`\n${countsText(all)}`)
   process.exitCode = all.failed > 0 ? 1 : 0
+}
+
+function printList(title: string, lines: readonly string[]): void {
+  if (lines.length > 0) console.log(`\n${title}:\n${lines.map((line) => `  ${line}`).join('\n')}`)
 }
 
 function releaseText({ version, reason }: { version: string; reason: string }): string {

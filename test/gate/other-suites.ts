@@ -1,6 +1,6 @@
 import { labUp, nodes } from '../lab/lab.ts'
 import { defaultSuite } from '../lab/suites.ts'
-import { stage, type Stage } from './stage.ts'
+import { stage, total, type Stage } from './stage.ts'
 import { runProject } from './vitest.ts'
 
 /** These commands depend most on the host's systemd. down.test.ts also tests `restart`, and settings.test.ts the rolling restart of `up`. */
@@ -17,7 +17,7 @@ export async function testOtherSuites(env: Record<string, string>, only: readonl
     if (chosen.length === 0) continue
     const ended = await stage(`hosts of ${suite}`, () =>
       labUp({ hosts: nodes.length, suite, say: console.log }).then(
-        () => runProject('integration', env, chosen),
+        async () => total(await runProject('integration', env, chosen)),
         (error: Error) => {
           console.log(error.stack)
           return { passed: 0, failed: 1, skipped: 0 }

@@ -2,28 +2,41 @@ import { writeFileSync } from 'node:fs'
 import type { Reporter, TestModule } from 'vitest/node'
 import type { Counts } from './stage.ts'
 
-export interface TestCounts extends Counts {
+export interface FileResult extends Counts {
+  /** The path in the repository. It is empty for errors that belong to no file. */
+  file: string
+  /** With the hooks, which reset hosts and form clusters. */
+  seconds: number
   skippedTests: { name: string; reason: string }[]
 }
 
-/** Reports the counts of Vitest and why tests were skipped, which its JSON reporter omits. */
+/** Reports the counts of Vitest for each file, and why tests were skipped, which its JSON reporter omits. */
 export default class CountsReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], strayErrors: readonly unknown[]): void {
-    const tests = modules.flatMap((module) => [...module.children.allTests()])
-    const inState = (state: string) => tests.filter((test) => test.result().state === state)
-    // Files that cannot be loaded, failed hooks and unhandled rejections belong to no test.
-    const around = modules.flatMap((module) => [module, ...module.children.allSuites()])
-    const besideTests = around.flatMap((part) => part.errors()).length + strayErrors.length
-    const skipped = [...inState('skipped'), ...inState('pending')]
-    const counts: TestCounts = {
-      passed: inState('passed').length,
-      failed: inState('failed').length + besideTests,
-      skipped: skipped.length,
-      skippedTests: skipped.map((test) => {
-        const result = test.result()
-        return { name: test.fullName, reason: (result.state === 'skipped' && result.note) || 'no reason given' }
-      }),
-    }
-    writeFileSync(process.env['COUNTS_FILE'] ?? 'counts.json', JSON.stringify(counts))
+    const results = [...modules.map(resultOf), ...(strayErrors.length > 0 ? [strayFailures(strayErrors.length)] : [])]
+    writeFileSync(process.env['COUNTS_FILE'] ?? 'counts.json', JSON.stringify(results))
+  }
+}
+
+export function strayFailures(failed: number): FileResult {
+  return { file: '', seconds: 0, passed: 0, failed, skipped: 0, skippedTests: [] }
+}
+
+function resultOf(module: TestModule): FileResult {
+  const tests = [...module.children.allTests()]
+  const inState = (state: string) => tests.filter((test) => test.result().state === state)
+  // Files that cannot be loaded and failed hooks belong to no test.
+  const besideTests = [module, ...module.children.allSuites()].flatMap((part) => part.errors()).length
+  const skipped = [...inState('skipped'), ...inState('pending')]
+  return {
+    file: module.relativeModuleId,
+    seconds: module.diagnostic().duration / 1000,
+    passed: inState('passed').length,
+    failed: inState('failed').length + besideTests,
+    skipped: skipped.length,
+    skippedTests: skipped.map((test) => {
+      const result = test.result()
+      return { name: test.fullName, reason: (result.state === 'skipped' && result.note) || 'no reason given' }
+    }),
   }
 }

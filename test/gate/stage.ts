@@ -31,7 +31,7 @@ export function countsText({ passed, failed, skipped }: Counts): string {
   return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`
 }
 
-export function total(parts: Counts[]): Counts {
+export function total(parts: readonly Counts[]): Counts {
   const sum = (key: keyof Counts) => parts.reduce((all, part) => all + part[key], 0)
   return { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') }
 }

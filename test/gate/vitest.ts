@@ -2,7 +2,8 @@ import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { TestCounts } from './reporter.ts'
+import { strayFailures, type FileResult } from './reporter.ts'
+import { total } from './stage.ts'
 
 const root = join(import.meta.dirname, '../..')
 
@@ -11,7 +12,7 @@ export async function runProject(
   project: string,
   env: Record<string, string>,
   files: readonly string[] = [],
-): Promise<TestCounts> {
+): Promise<FileResult[]> {
   const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-counts-'))
   const countsFile = join(folder, 'counts.json')
   try {
@@ -27,14 +28,14 @@ export async function runProject(
 }
 
 /** Counts a run with a bad exit code as failed, even if all reported tests have passed. */
-function agreed(code: number | null, counts: TestCounts | undefined): TestCounts {
-  if (counts === undefined) return { passed: 0, failed: 1, skipped: 0, skippedTests: [] }
-  return code !== 0 && counts.failed === 0 ? { ...counts, failed: 1 } : counts
+function agreed(code: number | null, results: FileResult[] | undefined): FileResult[] {
+  if (results === undefined) return [strayFailures(1)]
+  return code !== 0 && total(results).failed === 0 ? [...results, strayFailures(1)] : results
 }
 
-function read(file: string): TestCounts | undefined {
+function read(file: string): FileResult[] | undefined {
   try {
-    return JSON.parse(readFileSync(file, 'utf8')) as TestCounts
+    return JSON.parse(readFileSync(file, 'utf8')) as FileResult[]
   } catch {
     return undefined
   }
