@@ -11,7 +11,7 @@ export function addExec(root: Command, end: (code: number) => void): void {
     'exec -- uptime',
     'exec --on node1,node2 --sudo -- systemctl status etcd',
     "exec -- sh -c 'df -h /var/lib | tail -1'",
-    'exec --rolling --reboot=if-needed --sudo -- apt-get -y upgrade',
+    'exec --rolling --reboot=if-needed --sudo -- dnf -y upgrade',
   ])
     .description('run a command on all hosts at once, as the SSH user; each output line begins with its host')
     .argument('[command...]', 'the command and its arguments, after --')
@@ -21,7 +21,7 @@ export function addExec(root: Command, end: (code: number) => void): void {
     .addOption(
       new Option(
         '--reboot [when]',
-        'with --rolling: reboot after the command, always or if the distribution asks for it',
+        'with --rolling: reboot after the command, always or if an update needs it',
       ).choices(['if-needed']),
     )
     .option('--allow-downtime', `with --rolling: ${allowDowntime}`)

@@ -59,7 +59,7 @@ export function setMark(
 const reasons = {
   'must-run': 'its turn begins',
   'must-reboot': 'it reboots next',
-  'may-reboot': 'it reboots next if the distribution asks for it',
+  'may-reboot': 'it reboots next if an update needs it',
   'must-start': 'the command has ended',
   done: 'this host is done',
 }

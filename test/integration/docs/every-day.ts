@@ -56,10 +56,12 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
         "etcd-deploy exec -- sh -c 'df -h /var/lib/etcd | tail -1'": {
           after: ({ stdout }) => expect(stdout.match(/%/g)).toHaveLength(3),
         },
-        'etcd-deploy exec --rolling --reboot=if-needed --sudo -- apt-get -y upgrade': {
-          // The hosts of the lab cannot download packages.
-          typed: (command) => `${command} --simulate`,
-        },
+        'etcd-deploy exec --sudo -- apt-get update': { untried: 'the hosts of the lab reach no package server' },
+        'etcd-deploy exec --rolling --reboot=if-needed --sudo -- env DEBIAN_FRONTEND=noninteractive apt-get -y --with-new-pkgs -o Dpkg::Options::=--force-confold upgrade':
+          {
+            // The hosts of the lab cannot download packages.
+            typed: (command) => `${command} --simulate`,
+          },
         'etcd-deploy exec --rolling --reboot --on node2': { untried: 'exec-rolling.test.ts reboots the hosts' },
         'etcd-deploy logs --follow': {
           typed: (command) => `timeout --preserve-status -s INT 5 ${command}`,
