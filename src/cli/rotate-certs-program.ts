@@ -6,6 +6,9 @@ import { changing, withFile } from './command-options.ts'
 import { daysOf } from '../session/options.ts'
 import type { RotateOptions } from '../commands/rotate-certs/command.ts'
 
+export const withoutMachines =
+  'pass a pause although the delivery to these machines of clients fails (names, separated by commas)'
+
 export function addRotateCerts(root: Command, end: (code: ExitCode) => void): void {
   const rotate = changing(root.command('rotate-certs'), [
     'rotate-certs',
@@ -26,6 +29,7 @@ export function addRotateCerts(root: Command, end: (code: ExitCode) => void): vo
     .option('--ca', 'replace the CA in three stages: trust both CAs, renew all certificates, trust only the new CA')
     .option('--continue', 'continue the CA rotation after its pause')
     .option('--no-pause', 'skip all pauses, if no clients run outside the hosts')
+    .option('--without <names>', withoutMachines)
     .option('--abort', 'return to the old CA; possible until members trust only the new one')
     .addOption(new Option('--to <ca>', 'use the CA that was imported with certs import-ca').choices(['imported']))
     .option('--no-snapshot', 'save no snapshot before a CA rotation')
@@ -41,6 +45,7 @@ function refuseWithoutCa(command: Command, options: RotateOptions): void {
   const ofCa = [
     options.continue === true ? '--continue' : undefined,
     options.pause === false ? '--no-pause' : undefined,
+    options.without === undefined ? undefined : '--without',
     options.abort === true ? '--abort' : undefined,
     options.to === undefined ? undefined : '--to',
     options.snapshot === false ? '--no-snapshot' : undefined,

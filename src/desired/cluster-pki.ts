@@ -1,5 +1,7 @@
 import type { Emit } from '../engine/events.ts'
 import { task } from '../engine/task.ts'
+import { DeployError } from '../errors.ts'
+import { areAllHealthy } from '../observe/all-healthy.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import type { Passphrase } from '../pki/ca-key.ts'
@@ -9,9 +11,10 @@ import { createPki, openPki } from '../pki/open.ts'
 import { reissueReasons } from '../pki/reissue.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { library } from '../pki/x509.ts'
+import { refuseUnwritable } from '../pki/writable.ts'
 import { allowedRequest, refuseForbidden } from './ca-limits.ts'
 import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from './issue-times.ts'
-import { leafRequests, unsettledAddresses, type NamedRequest } from './certificate-requests.ts'
+import { adminName, leafRequests, unsettledAddresses, type NamedRequest } from './certificate-requests.ts'
 import { caTargetOf, moveCa, type CaRotation, type CaTarget } from './ca-stages.ts'
 import { asksFor, type Renewal } from './renewal.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
@@ -38,6 +41,8 @@ export class ClusterPki {
   #before: ReadonlySet<string> | undefined
   /** Expiry of the revocation list when the run began. */
   #listBefore: number | undefined
+  /** A member was not healthy when the run began. */
+  #isRepair: boolean | undefined
 
   constructor(options: PkiOptions) {
     this.#options = options
@@ -129,10 +134,13 @@ export class ClusterPki {
   ): Promise<PkiStore> {
     const { leafDays, mode } = this.#cluster.tls
     if (opened === undefined && mode !== 'off') refuseWrongClock(seen, leafDays)
+    // The ID of a new cluster is recorded only after its members have started.
+    if (opened !== undefined && formation.kind === 'bootstrap') refuseUnwritable(opened.folder, 'the ID of the cluster')
     const store = opened ?? (await this.#task(makingCa, () => this.#create(issueTimes(seen, Date.now(), leafDays))))
     this.#store = Promise.resolve(store)
     const due = await this.#issuable(store, seen, cluster)
-    if (due.length > 0) {
+    this.#isRepair ??= formation.kind === 'formed' && !areAllHealthy(cluster, seen)
+    if (due.length > 0 && !(await this.#postponesClients(store, due))) {
       const times = issueTimes(seen, Date.now(), shortest(due))
       await this.#task(issuing(due), () => store.issue(due.map((request) => ({ ...request, ...times }))))
     }
@@ -141,6 +149,23 @@ export class ClusterPki {
     const unremembered = this.unremembered(store, seen, formation)
     if (unremembered !== undefined) await store.rememberFormed({ ...unremembered, formedAt: new Date() })
     return store
+  }
+
+  /** Members that are down must not wait for a passphrase or a CA key that only the certificates of clients need. */
+  async #postponesClients(store: PkiStore, due: readonly NamedRequest[]): Promise<boolean> {
+    const { renewal, rotation, emit } = this.#options
+    const areClients = due.every(({ kind, name }) => kind === 'client' && name !== adminName)
+    if (this.#isRepair !== true || !areClients || renewal !== undefined || rotation !== undefined) return false
+    try {
+      refuseUnwritable(store.folder, 'certificates')
+      await store.proveKey()
+      return false
+    } catch (error) {
+      if (!(error instanceof DeployError)) throw error
+      const message = `no certificate is issued for ${due.map(({ name }) => name).join(', ')}: ${error.message}`
+      emit({ type: 'warning', message, next: [...error.next, 'then issue it: etcd-deploy up'] })
+      return true
+    }
   }
 
   /** Returns the ID of a cluster that all hosts have recorded, but not `pki/`: a run may have been killed in between. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { combineErrors, DeployError } from '../errors.ts'
+import { combineErrors, DeployError, DeployErrors } from '../errors.ts'
 import { apply } from './apply.ts'
 import type { Emit } from './events.ts'
 import type { Locks } from './locks.ts'
@@ -35,10 +35,11 @@ export async function runLocked<W, S, T>(
     const before = stages[index - 1]
     if (before?.pause !== undefined && !begun) {
       const isPassed = passesPause(before, index === first)
-      if ((await context.atPause?.(isPassed)) !== true && !isPassed) return pausedAt(before)
+      if (!((await context.atPause?.(isPassed)) ?? isPassed)) return pausedAt(before)
     }
     await reach(stage)
   }
+  for (const { optional } of stages) if (optional !== undefined) await tryOptional(optional)
   if (intent !== undefined && intent.stays !== true) await endIntent(intent, context)
   return { seen: seen() }
 
@@ -51,6 +52,18 @@ export async function runLocked<W, S, T>(
     } catch (error) {
       emit({ type: 'stage-end', stage: stage.name, outcome: 'failed' })
       throw error
+    }
+  }
+
+  async function tryOptional({ steps, what, next }: NonNullable<Stage<W, S, T>['optional']>): Promise<void> {
+    try {
+      await waveAfterWave({ ...stages.at(-1), name: what, steps, reached: () => true })
+    } catch (error) {
+      if (context.signal.aborted || !(error instanceof DeployError || error instanceof DeployErrors)) throw error
+      for (const { host, message, answered } of error instanceof DeployErrors ? error.problems : [error]) {
+        const cause = answered === undefined ? message : `${message} (${answered})`
+        context.emit({ type: 'warning', host, message: `${what} may be missing or outdated: ${cause}`, next: [next] })
+      }
     }
   }
 

@@ -1,4 +1,4 @@
-import { refusedError, type DeployError } from '../errors.ts'
+import { DeployError, exitCode, refusedError } from '../errors.ts'
 import type { Connection, Fence, Locked } from '../host/host.ts'
 import { collectProbes, hostOf } from './observe.ts'
 import type { HostReading } from './playbook.ts'
@@ -10,6 +10,20 @@ export interface Locks {
   /** Aborts if a lock is lost. */
   lost: AbortSignal
   release(): Promise<void>
+}
+
+/** Another controller, or another command of this one, holds the lock of a host. */
+export class AnotherRun extends DeployError {
+  constructor(host: string, holder: string) {
+    super({
+      message: 'another run is changing this cluster',
+      host,
+      tried: 'take the lock',
+      answered: `held by ${holder}`,
+      next: 'wait until that run has ended; if its controller has failed, the lock expires within 60 s',
+      exitCode: exitCode.refused,
+    })
+  }
 }
 
 /**
@@ -92,11 +106,5 @@ function heldByOther({ name, holder }: Refused, fence: Fence): DeployError {
       answered: 'held by this run',
       next: `correct the address of ${name}: two members of a cluster cannot share a host`,
     })
-  return refusedError({
-    message: 'another run is changing this cluster',
-    host: name,
-    tried: 'take the lock',
-    answered: `held by ${holder}`,
-    next: 'wait until that run has ended; if its controller has failed, the lock expires within 60 s',
-  })
+  return new AnotherRun(name, holder)
 }

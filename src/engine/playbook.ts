@@ -92,6 +92,8 @@ export interface Stage<W, S, T = unknown> {
   begun?(want: W, seen: S): boolean
   /** Tells the user what to do before the next stage. The run ends here, and `--continue` resumes it. */
   pause?: string
+  /** Steps of a side feature. They run after the last stage, and their failure is a warning that names `what` and the command `next`. */
+  optional?: { steps: readonly Step<W, S>[]; what: string; next: string }
 }
 
 /** Connects the engine, which knows nothing about etcd, to one kind of cluster. */

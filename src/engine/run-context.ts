@@ -17,7 +17,7 @@ export interface RunContext {
   on?: ReadonlySet<string> | undefined
   /** `next` passes the current pause only, `all` passes every pause. */
   pauses?: 'next' | 'all' | undefined
-  /** Does the work of a pause for the user, and returns true if the pause is not needed. `isPassed`: the run continues anyway. */
+  /** Does the work of a pause for the user, and returns true if the run continues. `isPassed`: the user wants it to. */
   atPause?: ((isPassed: boolean) => Promise<boolean>) | undefined
   /** The record of an operation with several stages. */
   intent?: Intent | undefined

@@ -1,30 +1,39 @@
 import { newerFiles, newerText } from '../observe/newer-files.ts'
 import type { EtcdProvider } from './etcd-provider.ts'
 import type { EtcdStep } from '../desired/state.ts'
+import type { ObservedState } from '../observe/state.ts'
 import { notConfirmed } from './confirm.ts'
 import type { Session } from './session.ts'
 
+type Stages = readonly { steps: readonly Pick<EtcdStep, 'name'>[] }[]
+type Asking = Pick<Session, 'cluster' | 'ask' | 'emit' | 'on'>
+
 /** Before the first change, asks whether this etcd-deploy may replace files that a newer one has written. */
-export function askBeforeOlderFiles(
-  provider: Pick<EtcdProvider, 'prepare'>,
-  stages: readonly { steps: readonly Pick<EtcdStep, 'name'>[] }[],
-  { cluster, ask, emit, on }: Pick<Session, 'cluster' | 'ask' | 'emit' | 'on'>,
-): void {
-  if (!stages.some(({ steps }) => steps.some(({ name }) => writesUnits.has(name)))) return
+export function askBeforeOlderFiles(provider: Pick<EtcdProvider, 'prepare'>, stages: Stages, session: Asking): void {
   const { prepare } = provider
-  let isAllowed = false
   provider.prepare = async (seen, preparation) => {
-    const newer = newerFiles(cluster, seen).filter(({ host }) => on?.has(host) ?? true)
-    if (newer.length > 0 && !isAllowed && preparation.purpose !== 'plan') {
-      const hosts = newer.map(({ host }) => host).join(', ')
-      const message = newerText(newer.map(({ writer }) => writer))
-      if (!(await ask.confirm(`${hosts}: ${message}. Replace them with older ones?`, '--yes'))) throw notConfirmed()
-      isAllowed = true
-      emit({ type: 'warning', host: hosts, message, next: ['their files are replaced with older ones'] })
-    }
+    if (preparation.purpose !== 'plan') await confirmOlderFiles(stages, session, seen)
     return prepare(seen, preparation)
   }
 }
+
+/** Asks at most once in a session. */
+export async function confirmOlderFiles(
+  stages: Stages,
+  { cluster, ask, emit, on }: Asking,
+  seen: ObservedState,
+): Promise<void> {
+  if (agreed.has(ask) || !stages.some(({ steps }) => steps.some(({ name }) => writesUnits.has(name)))) return
+  const newer = newerFiles(cluster, seen).filter(({ host }) => on?.has(host) ?? true)
+  if (newer.length === 0) return
+  const hosts = newer.map(({ host }) => host).join(', ')
+  const message = newerText(newer.map(({ writer }) => writer))
+  if (!(await ask.confirm(`${hosts}: ${message}. Replace them with older ones?`, '--yes'))) throw notConfirmed()
+  agreed.add(ask)
+  emit({ type: 'warning', host: hosts, message, next: ['their files are replaced with older ones'] })
+}
+
+const agreed = new WeakSet<Session['ask']>()
 
 /** Steps that write the unit and the settings of members. Certificates are the same for all versions. */
 const writesUnits: ReadonlySet<string> = new Set(['configuration', 'rolling restart'])

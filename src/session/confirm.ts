@@ -2,6 +2,7 @@ import { DeployError, exitCode, refusedError } from '../errors.ts'
 import type { AskPerson } from '../ui/ask.ts'
 import type { NodeName } from '../inventory/model.ts'
 import { guard, guardWhileCorrupt } from '../preflight/quorum/restart.ts'
+import { areAllHealthy } from '../observe/all-healthy.ts'
 import { isHealthy } from '../observe/members.ts'
 import { reached, type ObservedState } from '../observe/state.ts'
 import type { ChangeOptions } from './options.ts'
@@ -41,4 +42,15 @@ export async function confirmQuorumImpact(
     if (allowedBy === undefined || !(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
     options.allowDowntime = true
   }
+}
+
+/** The same before a restart of all members. If one is not healthy, the run may repair it first, so only the engine checks the quorum. */
+export async function confirmRestarts(
+  session: Pick<Session, 'cluster' | 'ask'>,
+  options: ChangeOptions,
+  why: string,
+  seen: ObservedState,
+): Promise<void> {
+  const names = session.cluster.nodes.map(({ name }) => name)
+  if (areAllHealthy(session.cluster, seen)) await confirmQuorumImpact(session, options, { names, why }, seen)
 }

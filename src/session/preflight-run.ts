@@ -3,18 +3,22 @@ import { observe } from '../engine/observe.ts'
 import { refuse } from '../engine/refuse.ts'
 import type { ObservedState } from '../observe/state.ts'
 import { openProvider, type ProviderWishes } from './etcd-provider.ts'
+import { noInputs } from './step-inputs.ts'
 import { contextOf, type Session } from './session.ts'
 
 /**
  * Makes the checks of a run before the command writes anything, such as a snapshot or an edit of the inventory. Reads the hosts itself if
- * `seen` is missing.
+ * `seen` is missing. `checkController` checks the binaries and secrets.
  */
 export async function refuseEarly(
   session: Session,
   seen: ObservedState | undefined,
   change: ProviderWishes,
 ): Promise<void> {
-  const provider = await openProvider({ ...session, on: undefined }, { may: 'change', recorded: undefined, ...change })
+  const provider = await openProvider(
+    { ...session, on: undefined },
+    { may: 'change', recorded: undefined, uses: noInputs, ...change },
+  )
   const { probes } = provider
   const context = { ...contextOf(session), probes }
   const found = seen ?? provider.see(await observe(context, [...session.connections.keys()]))

@@ -1,3 +1,5 @@
+import { askBeforeDowntime } from './ask-before-downtime.ts'
+import { hasBackupSecrets, inputsOf, withOptionalBackups } from './step-inputs.ts'
 import { askBeforeOlderFiles } from './ask-before-older-files.ts'
 import type { Intent } from '../engine/intent.ts'
 import { readOperation } from '../engine/operation.ts'
@@ -18,18 +20,25 @@ import type { Cluster } from '../inventory/model.ts'
 export interface Running extends ClusterChange, Pick<RunContext, 'atPause'> {
   intent?: Intent
   pauses?: 'next' | 'all' | undefined
+  /** With `optional`, a missing secret or a failing timer is only a warning. It is the default in an operation, which must come to its end. */
+  backups?: 'optional'
 }
 
 export async function runStages(
   session: Session,
-  stages: readonly EtcdStage[],
+  listed: readonly EtcdStage[],
   options: ChangeOptions,
-  { intent, pauses, atPause, ...change }: Running = {},
+  { intent, pauses, atPause, backups, ...change }: Running = {},
 ): Promise<Outcome<ObservedState>> {
   const operation = intent && [intent.operation, intent.operation.suspended].flatMap((each) => each?.name ?? [])
-  const provider = await openProvider(session, { ...(operation && { operation }), ...change })
-  askBeforeOlderFiles(provider, stages, session)
+  const isOptional = backups === 'optional' || intent !== undefined
+  const stages = isOptional ? withOptionalBackups(listed) : listed
+  const { binaries, backupSecrets } = inputsOf(listed)
+  const uses = { binaries, backupSecrets: backupSecrets && (await hasBackupSecrets(session, isOptional)) }
+  const provider = await openProvider(session, { ...(operation && { operation }), uses, ...change })
   const context = { ...contextOf(session, options), intent, pauses, atPause }
+  askBeforeOlderFiles(provider, stages, session)
+  askBeforeDowntime(provider, stages, session, options)
   const outcome = await converge(stages, provider, context).catch(async (error: unknown) => {
     if (intent !== undefined && !session.signal.aborted) await warnOfUnfinished(session)
     throw error

@@ -18,6 +18,7 @@ import { chooseRenderer, openRenderer, silentUntilChange } from '../ui/renderer.
 import { openRunLog, type RunLog } from '../ui/run-log.ts'
 import { closeAll, connectToAll, reconnecting, unreachable } from './connect.ts'
 import { onInterrupt } from './interrupt.ts'
+import { isUnfinished, liveRun } from './live-run.ts'
 import { narrowed } from './inventory/find-node.ts'
 import { givenFlags, type ChangeOptions } from './options.ts'
 import { answerFailure, wordFailure } from './print-error.ts'
@@ -108,10 +109,10 @@ export async function withSession(
     connections = new Map(await connectToAll(cluster, await reachAlso?.(cluster), connecting))
     const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const fence = { dir: layoutOf(cluster).lockDir, token: randomBytes(16).toString('hex'), holder }
-    code = await work(
-      { cluster, connections, emit, ask, reveal, signal, fence, on, answer, ...state },
-      reconnecting(cluster, connections, connecting),
-    )
+    const session = { cluster, connections, emit, ask, reveal, signal, fence, on, answer, ...state }
+    code = await work(session, reconnecting(cluster, connections, connecting)).catch(async (error: unknown) => {
+      throw (isUnfinished(error) && (await liveRun(session))) || error
+    })
   } catch (error) {
     failure = { error: signal.aborted ? signal.reason : await withLines(error) }
     code = exitCodeOf(failure.error)

@@ -44,7 +44,10 @@ export function silentUntilChange(emit: Emit): Emit {
     if (event.type === 'progress') return
     held.push(event)
     const isReason =
-      event.type === 'wave' || event.type === 'error' || (event.type === 'run-end' && event.exitCode !== 0)
+      event.type === 'wave' ||
+      event.type === 'task-begin' ||
+      event.type === 'error' ||
+      (event.type === 'run-end' && event.exitCode !== 0)
     if (!isReason) return
     for (const each of held) emit(each)
     held = undefined

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 
 import { refuseReserved } from '../../desired/client-certificate.ts'
 import { handoutFiles, newestOf, type HandoutFile } from '../../pki/client-files.ts'
+import { noteExported } from '../../pki/handed-out.ts'
 import { writeFiles } from '../../session/write-files.ts'
 import { exitCode, refusedError, usageError, type ExitCode } from '../../errors.ts'
 import { makePkcs12 } from '../../pki/make-pkcs12.ts'
@@ -33,6 +34,7 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
     if (options.format === 'pem') await exportPem(session, store, leaf, options)
     else if (options.format === 'p12') await exportPkcs12(session, store, leaf, options)
     else await exportSecret(session, store, leaf, options)
+    noteExported(store, name)
     return exitCode.done
   })
 }

@@ -4,81 +4,97 @@ import { crlTimes } from '../../pki/crl-times.ts'
 import type { RevocationReason } from '../../pki/revocation-reasons.ts'
 import { needStore, withLocalSession } from '../../session/local-session.ts'
 import type { CommonOptions } from '../../session/options.ts'
-import { readOperation } from '../../engine/operation.ts'
 import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
 import { adminName } from '../../desired/certificate-requests.ts'
-import { recordPath } from '../../preflight/operation/unfinished.ts'
-import { operationNames } from '../../engine/operation-names.ts'
+import { recordedOperation } from '../../preflight/operation/unfinished.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession, type Session } from '../../session/session.ts'
-import { unreachable } from '../../session/connect.ts'
 import type { Host } from '../../host/host.ts'
 import { localClientAddress } from '../../etcd/urls.ts'
 import type { Node } from '../../inventory/model.ts'
 import { askVersion } from '../../observe/ask-version.ts'
 import { shakeHands } from '../../observe/network/tls-handshake.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
+import { seeHosts, type SeeContext } from '../../observe/hosts.ts'
+import { reached, reachedHosts } from '../../observe/state.ts'
+import type { ClusterChange } from '../../session/cluster-change.ts'
+import { certificatesBeside } from '../../session/operation/beside.ts'
+import { refuseEarly } from '../../session/preflight-run.ts'
 
 export interface RevokeOptions extends CommonOptions {
   reason: RevocationReason
 }
 
-/** Revokes in `pki/` first, then on every host. If interrupted, the same command resumes. */
+/** Checks the hosts, revokes in `pki/`, then on every host. If interrupted, the same command resumes. */
 export async function certsRevoke(target: string, options: RevokeOptions): Promise<ExitCode> {
-  let push: (() => Promise<ExitCode>) | undefined
-  const code = await withLocalSession(options, async (session) => {
-    const { cluster, ask, tell, colors } = session
-    const store = needStore(session)
+  let onHosts: (() => Promise<ExitCode>) | undefined
+  const code = await withLocalSession(options, async (local) => {
+    const { cluster, ask, tell, colors } = local
+    const store = needStore(local)
     const plan = planRevocation(store, cluster, target)
     for (const serial of plan.already) tell(`already revoked: ${serial}`)
     for (const warning of plan.warnings) tell(`${colors.yellow('!')} ${warning}`)
     if (plan.warnings.length > 0 && !(await ask.confirm(`Revoke ${target}?`, '--yes'))) {
       throw refusedError({ message: 'nothing was revoked' })
     }
-    if (plan.serials.length > 0) await revoke(store, plan, options.reason, crlTimes(cluster, new Date()))
-    for (const serial of plan.serials) tell(`revoked: ${serial}`)
+    const inPki = async (report: (line: string) => void): Promise<void> => {
+      if (plan.serials.length > 0) await revoke(store, plan, options.reason, crlTimes(cluster, new Date()))
+      for (const serial of plan.serials) report(`revoked: ${serial}`)
+    }
+    if (store.formed === undefined) {
+      await inPki(tell)
+      return exitCode.done
+    }
+    // A passphrase must be asked for before the live view begins.
+    if (plan.serials.length > 0) await store.proveKey()
     // An interrupted run may have revoked some in pki/, but not on the hosts.
     const serials = [...plan.serials, ...plan.already]
     const clients = store.issued.filter(({ serial, kind }) => kind === 'client' && serials.includes(serial))
-    const leaves = clients.map((leaf) => store.load(leaf))
-    if (store.formed !== undefined) push = () => pushRevocationList(options, store, leaves)
+    onHosts = () =>
+      withSession({ command: 'certs revoke' }, options, async (connected) => {
+        const session = { ...connected, reveal: local.reveal }
+        const change = await checkedChange(session)
+        await inPki(options.json === true ? tell : (message) => session.emit({ type: 'note', message }))
+        return pushRevocationList(session, options, change, { store, revoked: clients.map((leaf) => store.load(leaf)) })
+      })
     return exitCode.done
   })
-  return code === exitCode.done && push !== undefined ? push() : code
+  return code === exitCode.done && onHosts !== undefined ? onHosts() : code
+}
+
+/** Makes the checks of the run before the revocation. If no host answers, `pki/` gets it all the same, for the next `up`. */
+async function checkedChange(session: Session): Promise<ClusterChange> {
+  const seen = await seeHosts(session)
+  const unfinished = await recordedOperation(session.cluster, seen)
+  const beside = unfinished && (await certificatesBeside(unfinished))
+  const change = { ...beside, may: 'change', withoutUnreachable: true } as const
+  if (reachedHosts(seen).length > 0) await refuseEarly(session, seen, { ...change, recorded: unfinished })
+  return change
 }
 
 /** Installs the revocation list of `pki/` on every host, then verifies that members reject the certificates `revoked`. */
-function pushRevocationList(
+async function pushRevocationList(
+  session: Session,
   options: CommonOptions,
-  store: PkiStore,
-  revoked: readonly StoredLeaf[],
+  change: ClusterChange,
+  { store, revoked }: { store: PkiStore; revoked: readonly StoredLeaf[] },
 ): Promise<ExitCode> {
-  return withSession({ command: 'certs revoke' }, options, async (session) => {
-    const { default: playbook } = await import('../../../playbooks/revoke.ts')
-    await runStages(session, playbook.stages, options, {
-      may: 'change',
-      withoutUnreachable: true,
-      ...(await pausedRotation(session)),
-    })
-    if (session.cluster.tls.mode === 'mutual') for (const leaf of revoked) await prove(session, store, leaf)
-    const missing = unreachable(session.connections)
-    if (missing.length === 0) return exitCode.done
-    throw new DeployError({
-      message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,
-      next: 'to install it there later: etcd-deploy up',
-    })
+  const { default: playbook } = await import('../../../playbooks/revoke.ts')
+  const { seen } = await runStages(session, playbook.stages, options, change)
+  if (session.cluster.tls.mode === 'mutual') for (const leaf of revoked) await prove(session, store, leaf)
+  const missing = [...seen.hosts.keys()].filter((name) => reached(seen, name) === undefined)
+  if (missing.length === 0) return exitCode.done
+  throw new DeployError({
+    message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,
+    next: `to install it there later: ${change.operation === undefined ? 'etcd-deploy up' : 'run the same command again'}`,
   })
-}
-
-/** Allows a revocation during a CA rotation: it may be paused for months, and meanwhile the hosts have the certificates of `pki/`. */
-async function pausedRotation({ cluster }: Session): Promise<{ operation?: string }> {
-  const recorded = await readOperation(recordPath(cluster))
-  return recorded?.name === operationNames.rotateCa ? { operation: recorded.name } : {}
 }
 
 async function prove(session: Session, store: PkiStore, leaf: StoredLeaf): Promise<void> {
   const valid = store.leaf(adminName, 'client')
-  if (valid === undefined) return
+  if (valid === undefined) {
+    const message = `could not check that members reject ${leaf.name}: pki/ has no valid certificate to compare with`
+    return session.emit({ type: 'warning', message })
+  }
   const { refused, admitted, notSeen } = await proveRefused(session, leaf, valid)
   for (const { host, why } of notSeen)
     session.emit({ type: 'warning', host, message: `could not check that it rejects ${leaf.name}: ${why}` })

@@ -7,6 +7,7 @@ import { moving } from '../../desired/address-stages.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { endpoints, placeIn, sameEndpoints, type Move } from '../../inventory/move.ts'
 import { endpointsOn } from '../../observe/configured-endpoints.ts'
+import { areAllHealthy } from '../../observe/all-healthy.ts'
 import { seeHosts } from '../../observe/hosts.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
 import { hasQuorum } from '../../observe/members.ts'
@@ -156,6 +157,7 @@ function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found
   const isNew = own === undefined
   /** Whether the members lost their quorum with their old addresses. Then etcd accepts no new peer URLs. */
   const recovers = isNew ? !hasQuorum(moved, seen) : record.args['copy'] !== undefined
+  const isRepair = !areAllHealthy(members.cluster, seen)
   return {
     record,
     check: async () => {
@@ -168,6 +170,7 @@ function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found
       await refuseEarlyFor(members, moves)
       return []
     },
+    needs: { leadsTo: moving(members.cluster, moves, 'nothing names the old'), backupSecrets: isNew && !isRepair },
     ask: async () => {
       if (!isNew) return undefined
       if (recovers) return { copy: await confirmRecovery(session, moves) }

@@ -25,7 +25,10 @@ import { runStages } from '../../session/run-stages.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { checkHostIsFree } from '../../preflight/foreign-host.ts'
 import { isHalfJoined } from '../../preflight/partial-join.ts'
-import { memberList, nameOf } from '../../observe/members.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { firstProblems } from '../../preflight/first-problems.ts'
+import { refuseEarly } from '../../session/preflight-run.ts'
+import { mayBeMember, memberList, nameOf } from '../../observe/members.ts'
 import { nodeProblems } from '../../preflight/membership.ts'
 import { checkNewerData } from '../../preflight/data/newer.ts'
 import { checkMembersReachable } from '../../preflight/addresses/loopback.ts'
@@ -40,18 +43,19 @@ export function memberAdd(names: readonly string[], options: OperationOptions): 
     // Many users try `member add` first, but only the inventory can give a new node its address.
     const next = [`add a new node with its address to nodes in ${cluster.file}, then run the same command again`]
     for (const name of names) nodeNamed(cluster, name, { next })
-    for (const name of names) await runOperation(session, options, operationOf(session, options, [name]))
+    for (const index of names.keys())
+      await runOperation(session, options, operationOf(session, options, names.slice(index)))
     tellEndpoints(emit, cluster)
     return exitCode.done
   })
 }
 
-/** `names` has one node, or with `--abort` all nodes of the command line. */
+/** Adds the first node of `names`, and checks the others, which follow it. `--abort` is for any of them. */
 function operationOf(session: Session, options: OperationOptions, names: readonly NodeName[]): Operation {
   const { cluster, emit } = session
   return {
     name: operationName,
-    isMeant: ({ args }) => names.includes(String(args['node'])),
+    isMeant: ({ args }) => (options.abort === true ? names.includes(String(args['node'])) : args['node'] === names[0]),
     cancellation: {
       // etcd has not added the member yet. The inventory keeps the node, because the user has written it there.
       undo: ({ args }) => {
@@ -66,14 +70,14 @@ function operationOf(session: Session, options: OperationOptions, names: readonl
     },
     observe: () => observeAfterElection(session),
     suspend: suspendRotation,
-    decide: (found) => Promise.resolve(planOf(session, options, names[0] ?? '', found)),
+    decide: (found) => Promise.resolve(planOf(session, options, names, found)),
   }
 }
 
 function planOf(
   session: Session,
   options: OperationOptions,
-  name: NodeName,
+  [name = '', ...later]: readonly NodeName[],
   { seen, own, suspended }: Found,
 ): Plan | undefined {
   const { cluster, emit } = session
@@ -85,9 +89,14 @@ function planOf(
   }
   const args = { node: name, at: endpoints(nodeNamed(cluster, name)) }
   const finish = `etcd-deploy member add ${name}${namedInventory(options)}`
+  const nodes = cluster.nodes.filter((node) => [name, ...later].includes(node.name) || mayBeMember(cluster, node, seen))
   return {
     record: own ?? beginOperation({ name: operationName, args, finish }, suspended),
-    check: () => Promise.resolve(refused),
+    check: async () => {
+      if (own === undefined && refused.length === 0) await refuseLater(session, later, { seen, suspended })
+      return refused
+    },
+    needs: { leadsTo: { ...cluster, nodes }, backupSecrets: own === undefined && progress === 'absent' },
     run: async (_, about) => {
       if (progress === 'joining') emit({ type: 'note', message: `etcd has already added ${name}: resuming` })
       if (progress === 'absent' && !joinsAsLearner(cluster))
@@ -100,6 +109,22 @@ function planOf(
       return runJoin(session, options, playbook, { name, seen, about })
     },
     report: () => removePendingCleanup(cluster, name),
+  }
+}
+
+/** Refuses the hosts of the later nodes of the command line before the first node is added. */
+async function refuseLater(
+  session: Session,
+  names: readonly NodeName[],
+  { seen, suspended }: Pick<Found, 'seen' | 'suspended'>,
+): Promise<void> {
+  const { cluster } = session
+  for (const name of names.filter((each) => joinProgress(cluster, each, seen) === 'absent')) {
+    const node = nodeNamed(cluster, name)
+    const checks = [() => checkHostIsFree(cluster, node, seen), () => checkNewerData(cluster, node, seen)]
+    refuse(session, await firstProblems(checks))
+    const change = { joins: name, operation: suspended?.name ?? operationName }
+    await refuseEarly(amongMembers(session, name, seen), undefined, change)
   }
 }
 

@@ -113,6 +113,8 @@ async function planOf(
         await refuseEarly(session, seen, { ...running, operation: operationName, recorded: record })
       return []
     },
+    // Beside another operation, the members have the certificates of its current stage.
+    needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
     snapshot: isRemoved(target.id, seen) ? undefined : { of: session, needs: 'quorum' },
     editInventory: async (keep) => {
       const edited = await editInventory(whole, target, { seen, own }, keep)

@@ -82,6 +82,7 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
       differs = compareHashes(hashes).differing.includes(name)
       return checkRemaining(hashes, name, seen)
     },
+    needs: { leadsTo: moved(amongMembers(session, name, seen).cluster, moves) },
     ask: async () => {
       if (differs) return emit({ type: 'note', message: `the data of ${name} differs from that of the majority` })
       const [elsewhere] = moves.length > 0 ? [] : nodeProblems(cluster, node, seen)

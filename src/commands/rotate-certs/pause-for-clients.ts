@@ -6,8 +6,6 @@ import type { CommonOptions } from '../../session/options.ts'
 import type { Session } from '../../session/session.ts'
 
 interface Pause {
-  /** The user has given `--continue` or `--no-pause`. */
-  isPassed: boolean
   /** The generation of the old CA. */
   from: number
   aborting: boolean
@@ -17,13 +15,12 @@ interface Pause {
 export async function deliverAtPause(
   session: Session,
   options: CommonOptions,
-  { isPassed, from, aborting }: Pause,
+  { from, aborting }: Pause,
 ): Promise<boolean> {
   const { cluster, emit } = session
   const store = cluster.deliveries && (await openPki(cluster.pki.dir, cluster.name))
   if (store === undefined) return false
-  const isDelivered = await deliverIfAny(session, options, 'nothing')
-  if (isPassed) return true
+  const { isComplete: isDelivered } = await deliverIfAny(session, options, 'nothing')
   const dropped = aborting ? store.next : from
   const isImported = store.authorities.some(({ generation, imported }) => imported === true && generation === dropped)
   const reasons = reasonsToPause(cluster, { clients: usableClients(store), isImported, isDelivered })

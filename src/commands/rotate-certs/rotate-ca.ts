@@ -18,10 +18,13 @@ import { namedInventory } from '../../session/options.ts'
 import { pkiPassphrase, provePassphrase } from '../../session/secrets.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
 import { proveCertificates } from '../../session/certificates/verify.ts'
-import { refuseWithoutTls, type RotateOptions } from './command.ts'
+import type { RotateOptions } from './command.ts'
 import { deliverAtPause } from './pause-for-clients.ts'
 import { runOperation, type Found, type Plan } from '../../session/operation/run.ts'
-import { deliverIfAny } from '../../session/delivery/if-any.ts'
+import { PauseDeliveries } from '../../session/delivery/at-pause.ts'
+import { deliverIfAny, refuseUndeliverableIfAny } from '../../session/delivery/if-any.ts'
+import { confirmRestarts } from '../../session/confirm.ts'
+import { areAllHealthy } from '../../observe/all-healthy.ts'
 import { runStages } from '../../session/run-stages.ts'
 import type { Session } from '../../session/session.ts'
 import { unreachable } from '../../session/connect.ts'
@@ -29,7 +32,6 @@ import { beginOperation } from '../../session/operation/record.ts'
 
 /** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
-  refuseWithoutTls(session)
   if (session.on !== undefined)
     throw usageError('--on cannot be combined with --ca: all members must trust the same CAs')
   const store = await storeOf(session)
@@ -49,6 +51,7 @@ async function decide(
   { seen, own }: Found,
 ): Promise<Plan | undefined> {
   const { cluster, emit } = session
+  const deliveries = new PauseDeliveries(cluster, options)
   const nothing = own === undefined ? nothingToDo(store, options) : undefined
   if (nothing !== undefined) {
     // Refuses an older copy of pki/, which may lack the result of the rotation.
@@ -62,6 +65,14 @@ async function decide(
   const from = beganAt(store, own)
   const expired = store.ca(from).notAfter.getTime() <= hostsClockMs(seen, Date.now(), cluster.tls.leafDays)
   const rotation = { from, to: nextCa(session, seen, options), ...(expired && { restartTogether: true as const }) }
+  const handedOut = store.issued.some(
+    ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
+  )
+  const skipsPauses = options.pause === false
+  // Members that have not reached the first pause may need no restart to go back.
+  const restarts = aborting
+    ? (own?.told.length ?? 0) > 0 && (!handedOut || skipsPauses)
+    : skipsPauses || caTargetOf(store, from) === 'trust the old'
   return {
     record: recordOf(own, from, aborting, options),
     check: async () => {
@@ -69,33 +80,45 @@ async function decide(
       if (own === undefined && !aborting) refuseWrongClock(seen, cluster.tls.leafDays)
       if (!aborting) refuseUnfit(session, store, seen, options)
       await provePassphrase(session, store)
+      if (own === undefined && !expired && areAllHealthy(cluster, seen))
+        await refuseUndeliverableIfAny(session, options)
       return aborting ? checkWayBack(store, from, options, expired) : []
     },
+    needs: { pki: true, clientFiles: true },
     ask: async () => {
       if (expired && own === undefined) await agreeToRestart(session)
+      if (!expired && restarts) await confirmRestarts(session, options, 'to trust other CAs', seen)
     },
     snapshot: { of: session },
     run: async (_, about) => {
       const { rotateCa, replaceExpiredCa, abortCa } = await import('../../../playbooks/rotate-ca.ts')
-      const handedOut = store.issued.some(
-        ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
-      )
       const playbook = aborting ? abortCa({ handedOut }) : expired ? replaceExpiredCa : rotateCa
-      const atPause = (isPassed: boolean) => deliverAtPause(session, options, { isPassed, from, aborting })
+      const atPause = async (isPassed: boolean): Promise<boolean> => {
+        const passes = await (isPassed
+          ? deliveries.mayPass(session)
+          : deliverAtPause(session, options, { from, aborting }))
+        // The last stage cannot be rolled back once pki/ has recorded it.
+        const isLast = aborting || caTargetOf(await storeOf(session), from) === 'issue from the new'
+        if (passes && isLast && options.allowDowntime !== true)
+          await confirmRestarts(session, options, 'to trust other CAs', await seeHosts(session))
+        return passes
+      }
       return runStages(session, playbook.stages, options, { rotation, atPause, ...about })
     },
     report: async (_, { pausedAt, seen: now }, { intent }) => {
       const after = await storeOf(session)
-      await proveCertificates(session, options, after, operationNames.rotateCa).catch((error: unknown) => {
-        const { operation: unfinished } = intent
-        if (pausedAt !== undefined)
-          emit({
-            type: 'warning',
-            message: `${unfinished.name} is unfinished`,
-            next: waysOut(unfinished, unreachable(session.connections)),
-          })
-        throw error
-      })
+      await proveCertificates(session, options, after, { operation: operationNames.rotateCa }).catch(
+        (error: unknown) => {
+          const { operation: unfinished } = intent
+          if (pausedAt !== undefined)
+            emit({
+              type: 'warning',
+              message: `${unfinished.name} is unfinished`,
+              next: waysOut(unfinished, unreachable(session.connections)),
+            })
+          throw error
+        },
+      )
       if (pausedAt === undefined) {
         await renewHandedOut(session, after, now)
         emit({ type: 'note', message: doneText(after) })
@@ -105,6 +128,7 @@ async function decide(
       const abort = `etcd-deploy rotate-certs --ca --abort${namedInventory(options)}`
       const back = aborting || expired ? [] : [`to go back to the old CA instead: ${abort}`]
       await exportForClients(session, after, pausedAt, { intent, next: finish(aborting, options), back, seen: now })
+      deliveries.refuseIfHeld(operationNames.rotateCa, finish(aborting, options))
     },
   }
 }

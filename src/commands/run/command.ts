@@ -10,6 +10,7 @@ import { hostsProvider, type HostsProvider } from '../../session/hosts-provider.
 import type { ObservedState } from '../../observe/state.ts'
 import { openProvider, type EtcdProvider } from '../../session/etcd-provider.ts'
 import { recordPath } from '../../preflight/operation/unfinished.ts'
+import { askBeforeDowntime } from '../../session/ask-before-downtime.ts'
 import { askBeforeOlderFiles } from '../../session/ask-before-older-files.ts'
 import { toExitCode } from '../../session/print-error.ts'
 import type { ChangeOptions } from '../../session/options.ts'
@@ -34,6 +35,7 @@ export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<
         await answerPlan(session, options, { inPki: await toBeMade(seen), waves })
         return exitCode.done
       }
+      askBeforeDowntime(provider, playbook.stages, session, options)
       await converge(playbook.stages, provider, contextOf(session, options))
       return exitCode.done
     })

@@ -8,7 +8,9 @@ import { memberList } from '../../observe/members.ts'
 import { openPki } from '../../pki/open.ts'
 import { exportForClients } from '../../session/certificates/export-at-pause.ts'
 import { proveCertificates } from '../../session/certificates/verify.ts'
-import { deliverIfAny } from '../../session/delivery/if-any.ts'
+import { confirmRestarts } from '../../session/confirm.ts'
+import { PauseDeliveries, type DeliveryOptions } from '../../session/delivery/at-pause.ts'
+import { deliverIfAny, refuseUndeliverableIfAny } from '../../session/delivery/if-any.ts'
 import { editInventoryFile } from '../../session/inventory/edit.ts'
 import { beginOperation } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
@@ -18,7 +20,7 @@ import { runOperation, type Found, type OperationOptions, type Plan } from '../.
 import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
 
-export interface TlsEnableOptions extends OperationOptions {
+export interface TlsEnableOptions extends OperationOptions, DeliveryOptions {
   mode?: 'mutual' | 'server'
 }
 
@@ -53,13 +55,20 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
   const mode = modeOf(before, own, options)
   const cluster = { ...before, tls: { ...before.tls, mode } }
   const finish = `etcd-deploy tls enable --continue${namedInventory(options)}`
+  const passes = options.continue === true || options.pause === false
+  const deliveries = new PauseDeliveries(cluster, options)
   return {
     record: own ?? beginOperation({ name: operationName, args: { mode }, finish }),
     check: async () => {
       if (own === undefined)
         await provePassphrase(session, await openPki(before.pki.dir, before.name, pkiPassphrase(session)))
       await refuseEarly({ ...session, cluster }, seen, { recorded: own, operation: operationName, enablesTls: true })
+      if (own === undefined) await refuseUndeliverableIfAny({ ...session, cluster }, options)
       return []
+    },
+    needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, backupSecrets: own === undefined },
+    ask: async () => {
+      if (own === undefined) await confirmRestarts(session, options, 'to use TLS', seen)
     },
     snapshot: { of: session },
     editInventory: async (keep) => {
@@ -68,14 +77,15 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
       return { cluster }
     },
     // The next stage turns off http.
-    beforePassing: (edited) => deliverIfAny(edited, options, 'nothing'),
+    mayPass: (edited) => deliveries.mayPass(edited),
     report: async (edited, { pausedAt }, { intent }) => {
       const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
-      if (store !== undefined) await proveCertificates(edited, options, store, operationName)
-      await deliverIfAny(edited, options, 'nothing')
+      if (store !== undefined) await proveCertificates(edited, options, store, { operation: operationName })
+      if (pausedAt === undefined) emit({ type: 'note', message: 'members now accept only TLS connections' })
+      if (!deliveries.isHeld) await deliverIfAny(edited, options, pausedAt === undefined ? 'all' : 'nothing')
       if (pausedAt !== undefined && store !== undefined)
         await exportForClients(edited, store, pausedAt, { intent, next: finish })
-      else emit({ type: 'note', message: 'members now accept only TLS connections' })
+      deliveries.refuseIfHeld(operationName, finish)
     },
   }
 }

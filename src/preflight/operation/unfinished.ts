@@ -1,11 +1,15 @@
 import { dirname, join } from 'node:path'
 
 import { readOperation, removeOperation, type OperationRecord } from '../../engine/operation.ts'
-import { refusal, type Problem } from '../../engine/problem.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { DeployError, exitCode } from '../../errors.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { Move } from '../../inventory/move.ts'
 import { operationNames } from '../../engine/operation-names.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+
+/** The refusal because of an operation record. The run that has written it may still be running. */
+export class OperationUnfinished extends DeployError {}
 
 /** The controller's operation record, beside the inventory, so that every controller with the inventory finds it. */
 export function recordPath(cluster: Cluster): string {
@@ -48,12 +52,14 @@ export function checkUnfinished(
   if (unfinished === undefined || [own].flat().includes(unfinished.name)) return []
   const since = unfinished.since === '' ? '' : ` at ${unfinished.since.replace(/\.\d+Z$/, 'Z')}`
   const by = unfinished.controller === '' ? '' : ` by ${unfinished.controller}`
-  return refusal({
+  const error = new OperationUnfinished({
+    exitCode: exitCode.refused,
     message: `the operation ${unfinished.name} is unfinished`,
     tried: 'look for operation records beside the inventory and on the hosts',
     answered: `started${since}${by}`,
     next: unfinished.finish === '' ? 'its record is unreadable' : waysOut(unfinished, awayIn(seen)),
   })
+  return [{ error }]
 }
 
 /**

@@ -3,6 +3,7 @@ import { lstat, readFile } from 'node:fs/promises'
 
 import { clientRequest, type ClientWishes } from '../../desired/client-certificate.ts'
 import { handoutFiles } from '../../pki/client-files.ts'
+import { noteExported } from '../../pki/handed-out.ts'
 import { writeFiles } from '../write-files.ts'
 import { refusedError } from '../../errors.ts'
 import { backdated } from '../../pki/backdated.ts'
@@ -11,6 +12,7 @@ import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
 import { needStore, type LocalSession } from '../local-session.ts'
 import { toleratedMs, wrongClock } from '../../desired/issue-times.ts'
 import { durationText } from '../../observe/clock-offsets.ts'
+import { refuseUnwritable } from '../../pki/writable.ts'
 import { Secret } from '../../secret.ts'
 
 /** Issues a client certificate, and writes it with its key and the CA into the directory. */
@@ -27,6 +29,7 @@ export async function issueClient(
   const request = clientRequest(cluster, name, wishes, { before, notBefore })
   refuseClockBehind(store, Date.now(), request.days)
   await confirmOverwrite(session, store, directory, name)
+  refuseUnwritable(directory, 'the certificate')
   const [leaf] = await store.issue([request])
   if (leaf === undefined) throw new Error('nothing was issued')
   await writeClientFiles(store, leaf, directory)
@@ -56,6 +59,7 @@ export async function confirmOverwrite(
 
 export async function writeClientFiles(store: PkiStore, leaf: StoredLeaf, directory: string): Promise<void> {
   await writeFiles(handoutFiles(store, leaf).map(({ name, ...file }) => ({ ...file, path: join(directory, name) })))
+  noteExported(store, leaf.name)
 }
 
 /**

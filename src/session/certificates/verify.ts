@@ -2,25 +2,28 @@ import { provePeers, type PeerProof } from './verify-peers.ts'
 import { proveServed, type ServedProof } from './verify-served.ts'
 import { DeployError, combineErrors } from '../../errors.ts'
 import type { PkiStore } from '../../pki/store.ts'
+import type { ClusterChange } from '../cluster-change.ts'
 import type { ChangeOptions } from '../options.ts'
 import { runStages } from '../run-stages.ts'
 import type { Session } from '../session.ts'
 
+type Beside = Omit<ClusterChange, 'may'>
+
 /**
  * Verifies with TLS handshakes that every member serves its newest certificates and that the other members accept them. Restarts members
- * that still serve previous ones, if the user agrees. `operation`: the operation that is paused, which would otherwise refuse the restart.
+ * that still serve previous ones, if the user agrees. `beside` has the unfinished operation, which would otherwise refuse the restart.
  */
 export async function proveCertificates(
   session: Session,
   options: ChangeOptions,
   store: PkiStore,
-  operation?: string,
+  beside: Beside = {},
 ): Promise<void> {
   const { emit } = session
   const prove = () => Promise.all([proveServed(session, store), provePeers(session, store)])
   let [served, peers] = await prove()
   if (served.stale.length > 0) {
-    await restartStale(session, options, served, operation)
+    await restartStale(session, options, served, beside)
     ;[served, peers] = await prove()
     if (served.stale.length > 0)
       throw combineErrors(served.stale.map(stillStale), `${served.stale.length} new certificates are not in use`)
@@ -35,7 +38,7 @@ async function restartStale(
   session: Session,
   options: ChangeOptions,
   { stale }: ServedProof,
-  operation: string | undefined,
+  { renewal: _, ...beside }: Beside,
 ): Promise<void> {
   const hosts = [...new Set(stale.map(({ host }) => host))]
   for (const { host, use, serial, wanted } of stale)
@@ -49,9 +52,9 @@ async function restartStale(
     throw combineErrors(stale.map(stillStale), 'new certificates are not in use')
   const { default: playbook } = await import('../../../playbooks/restart.ts')
   await runStages({ ...session, on: new Set(hosts) }, playbook(Date.now()).stages, options, {
+    ...beside,
     may: 'restart',
     isCertain: true,
-    ...(operation === undefined ? {} : { operation }),
   })
 }
 
@@ -95,5 +98,6 @@ function provedText({ connections }: Session, { notSeen }: ServedProof, pairs: n
   const hosts = [...connections].filter(([, { kind }]) => kind === 'connected').map(([name]) => name)
   const seen = hosts.filter((host) => !notSeen.some((each) => each.host === host))
   const accepted = pairs === 0 ? '' : `; ${pairs} handshakes between members`
+  if (seen.length === 0 && pairs === 0) return 'the certificates are installed, but no TLS handshake could verify them'
   return `verified with TLS handshakes: newest certificates on ${seen.join(', ') || 'no member'}${accepted}`
 }

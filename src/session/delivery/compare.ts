@@ -21,6 +21,8 @@ export interface DeliveryPlan {
   unread: DeployError[]
   /** Directories with files that must not be replaced. */
   refused: DeployError[]
+  /** Markers of a release that did not record the command. It is taken to be the present one, so that an update restarts no program. */
+  unrecorded: Pick<DeliveryChange, 'host' | 'script'>[]
 }
 
 /** A revoked client gets no files until `certs issue` has given it a new certificate. */
@@ -34,7 +36,7 @@ export function compareDeliveries(
   store: PkiStore | undefined,
   reissued: readonly string[] = [],
 ): DeliveryPlan {
-  const plan: DeliveryPlan = { changes: [], unread: [], refused: [] }
+  const plan: DeliveryPlan = { changes: [], unread: [], refused: [], unrecorded: [] }
   for (const { delivery, seen } of readings) {
     if (seen instanceof DeployError) {
       plan.unread.push(notRead(delivery, seen))
@@ -45,6 +47,10 @@ export function compareDeliveries(
     const why = files.length === 0 ? 'the certificate will be issued first' : difference(delivery, seen, files)
     if (foreign !== undefined) plan.refused.push(foreign)
     else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
+    else if (delivery.reloadWith !== undefined && seen.reloadedWith === undefined) {
+      const args = [delivery.directory, delivery.client, checksumOf(files), commandSum(delivery.reloadWith)]
+      plan.unrecorded.push({ host: delivery.machine.name, script: { text: recordCommand, args } })
+    }
   }
   return plan
 }
@@ -107,8 +113,10 @@ function difference({ reloadWith }: Delivery, seen: DeliverySeen, files: readonl
     return reason === undefined ? [] : [`${file.path} ${reason}`]
   })
   if (reasons.length > 0) return reasons.join(', ')
-  const isLoaded = reloadWith === undefined || seen.reloaded === checksumOf(files)
-  return isLoaded ? undefined : 'reloadWith has not succeeded since the files changed'
+  if (reloadWith === undefined) return undefined
+  if (seen.reloaded !== checksumOf(files)) return 'reloadWith has not succeeded since the files changed'
+  const isTried = seen.reloadedWith === undefined || seen.reloadedWith === commandSum(reloadWith)
+  return isTried ? undefined : 'reloadWith has changed, and has not run yet'
 }
 
 function fileDifference(seen: DeliveredFile | undefined, { content, mode, owner }: WantedFile): string | undefined {
@@ -120,6 +128,10 @@ function fileDifference(seen: DeliveredFile | undefined, { content, mode, owner 
 
 function checksumOf(files: readonly FilePut[]): string {
   return bytesContent(Buffer.from(files.map(({ content }) => content.sha256).join('\n'))).sha256
+}
+
+function commandSum(words: readonly string[]): string {
+  return bytesContent(Buffer.from(JSON.stringify(words))).sha256
 }
 
 /** With `/etc/kubernetes/pki` as its directory, a delivery would replace the CA of Kubernetes itself. */
@@ -156,11 +168,12 @@ function notRead(
 }
 
 const install = shellFile(import.meta.url, './install-delivered.sh')
+const recordCommand = shellFile(import.meta.url, './record-command.sh')
 
 function changeOf(delivery: Delivery, files: readonly FilePut[], why: string): DeliveryChange {
   const { client, machine, directory, owner, reloadWith = [] } = delivery
   const seconds = Math.ceil(machine.timeouts.commandMs / 1000)
-  const args = [directory, client, owner, checksumOf(files), String(seconds), ...reloadWith]
+  const args = [directory, client, owner, checksumOf(files), commandSum(reloadWith), String(seconds), ...reloadWith]
   return {
     delivery,
     host: machine.name,

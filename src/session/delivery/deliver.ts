@@ -1,5 +1,7 @@
 import { apply } from '../../engine/apply.ts'
 import type { Emit } from '../../engine/events.ts'
+import { hostOf } from '../../engine/observe.ts'
+import { refuse } from '../../engine/refuse.ts'
 import { combineErrors, exitCode, type DeployError } from '../../errors.ts'
 import type { Delivery } from '../../inventory/model.ts'
 import { newestOf } from '../../pki/client-files.ts'
@@ -7,47 +9,96 @@ import { openPki } from '../../pki/open.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { namedInventory, type CommonOptions } from '../options.ts'
 import { contextOf, type Session } from '../session.ts'
-import { compareDeliveries, deliveryWaves, notRevoked, untilReloadFails, type DeliveryChange } from './compare.ts'
+import { excusedMachines, type DeliveryOptions } from './at-pause.ts'
+import {
+  compareDeliveries,
+  deliveryWaves,
+  notRevoked,
+  untilReloadFails,
+  type DeliveryChange,
+  type DeliveryPlan,
+} from './compare.ts'
 import { machineContext, readDeliveries, withMachines } from './read.ts'
 
 /** Which problems fail the command; the others are warnings. `failures`: all except machines that do not answer. */
 export type FailsOn = 'all' | 'failures' | 'nothing'
 
-/** Gives the machines of clients the files that `pki/` has now. Returns whether all have their files. */
+export interface Delivered {
+  /** Every client has its files on every machine, and was reloaded. */
+  isComplete: boolean
+  /** The machines that lack their files or their reload. */
+  failed: string[]
+}
+
+/** Gives the machines of clients the files that `pki/` has now. `again`: the command that repeats a failed delivery. */
 export async function deliverCertificates(
   session: Session,
-  options: CommonOptions,
+  options: DeliveryOptions,
   failsOn: FailsOn,
-): Promise<boolean> {
+  again = `etcd-deploy up${namedInventory(options)}`,
+): Promise<Delivered> {
   const { cluster, emit, changed } = session
   const store = await openPki(cluster.pki.dir, cluster.name)
   // If the CA key of an adopted cluster is lost, new clients get no certificate.
   const [issued, missing] = split(selected(session, store), ({ client }) => !!store && !!newestOf(store, client))
   for (const { client } of missing)
     emit({ type: 'warning', message: `${client} has no certificate in pki/, so none is delivered` })
-  if (issued.length === 0) return missing.length === 0
+  if (issued.length === 0) return { isComplete: missing.length === 0, failed: [] }
   const context = machineContext({ ...session, options, command: 'up' })
-  const { unread, failures } = await withMachines(context, issued, async (readings, connections) => {
+  const isExcused = ({ host }: { host: string | undefined }): boolean => excusedMachines(options).includes(host ?? '')
+  const { unread, failures, notReloaded } = await withMachines(context, issued, async (readings, connections) => {
     const plan = compareDeliveries(readings, store)
     const applier = { ...contextOf(session), connections, probes: () => [], fence: undefined }
-    const failed = [...plan.refused]
+    const [failed, skipped] = [[...plan.refused], new Set<string>()]
     const guarded = untilReloadFails()
-    for (const [index, wave] of deliveryWaves(plan.changes).entries()) {
-      for (const { host } of wave) changed.add(host)
-      failed.push(...(await apply(applier, wave.map(guarded), index + 1)).failures)
+    // A reload that is expected to fail comes last, so that it holds up no other machine.
+    const [last, first] = split(plan.changes, isExcused)
+    for (const [index, planned] of [...deliveryWaves(first), ...deliveryWaves(last)].entries()) {
+      const wave = planned.map(guarded)
+      for (const [at, { host, delivery }] of wave.entries()) {
+        changed.add(host)
+        if (delivery.reloadWith !== planned[at]?.delivery.reloadWith) skipped.add(host)
+      }
+      failed.push(...(await apply(applier, wave, index + 1)).failures)
     }
-    return { unread: plan.unread, failures: failed }
+    await recordCommands(applier, plan.unrecorded)
+    return { unread: plan.unread, failures: failed, notReloaded: skipped }
   })
   // A machine whose host key is refused has answered.
-  const [fatal, warnings] = split([...failures, ...unread], (error) =>
-    failsOn === 'failures' ? failures.includes(error) || error.exitCode === exitCode.refused : failsOn === 'all',
-  )
+  const isFatal = (error: DeployError): boolean =>
+    failsOn === 'failures' ? failures.includes(error) || error.exitCode === exitCode.refused : failsOn === 'all'
+  const [fatal, warnings] = split([...failures, ...unread], (error) => isFatal(error) && !isExcused(error))
   warn(emit, warnings)
-  if (fatal.length === 0) return warnings.length + missing.length === 0
+  const failed = [...new Set([...warnings.flatMap(({ host }) => host ?? []), ...notReloaded])]
+  if (fatal.length === 0) return { isComplete: warnings.length + missing.length === 0, failed }
   // The same `rotate-certs` would replace all certificates a second time.
-  for (const { next } of fatal)
-    next.push(`the members are not affected; to deliver again: etcd-deploy up${namedInventory(options)}`)
+  for (const { next } of fatal) next.push(`the members are not affected; to deliver again: ${again}`)
   throw combineErrors(fatal, `${fatal.length} deliveries of client certificates failed`)
+}
+
+/**
+ * Refuses a command before it changes the members, if a machine would refuse its files afterwards: for its host key, for a missing secret, or
+ * for files of another CA. A machine that does not answer now may answer then.
+ */
+export async function refuseUndeliverable(session: Session, options: DeliveryOptions): Promise<void> {
+  const store = await openPki(session.cluster.pki.dir, session.cluster.name)
+  const needed = selected(session, store).filter(({ machine }) => !excusedMachines(options).includes(machine.name))
+  const readings = await readDeliveries(machineContext({ ...session, options, command: 'up' }), needed)
+  const { unread, refused } = compareDeliveries(readings, store)
+  const errors = [...refused, ...unread].filter((error) => error.exitCode !== exitCode.failed)
+  refuse(
+    session,
+    errors.map((error) => ({ error })),
+  )
+}
+
+/** Prints nothing, as no program is affected. After a failure, the next run tries again. */
+async function recordCommands(
+  { connections, signal }: Pick<Session, 'connections' | 'signal'>,
+  unrecorded: DeliveryPlan['unrecorded'],
+): Promise<void> {
+  const options = { what: 'record reloadWith', signal, timeoutMs: 10_000 }
+  await Promise.allSettled(unrecorded.map(({ host, script }) => hostOf(connections, host).run([script], options)))
 }
 
 /** Returns the changes that `deliverCertificates` would apply. `reissued`: the clients that get a new certificate before. */

@@ -1,8 +1,9 @@
-# Installs the files of a client, runs its reloadWith, and records which files the program has loaded. Exits with 70 if the reload fails,
+# Installs the files of a client, runs its reloadWith, and records both, so that a change of either runs it again.
+# Exits with 70 if the reload fails,
 # with 71 if the owner is unknown, and with 72 if it cannot reach the directory.
-# Arguments: directory, client, owner, checksum of the files, seconds for the reload, its words.
-directory=$1 key=$1/$2.key marker=$1/.$2.reloaded owner=$3 sum=$4 seconds=$5
-shift 5
+# Arguments: directory, client, owner, checksums of the files and of the command, seconds for the reload, its words.
+directory=$1 key=$1/$2.key marker=$1/.$2.reloaded owner=$3 sum=$4 command=$5 seconds=$6
+shift 6
 case $owner in *[!0-9]*) id -u -- "$owner" >/dev/null || exit 71 ;; esac
 
 # The lock of the cluster does not cover this machine, and the key of one run must not end up beside the certificate of another.
@@ -27,4 +28,4 @@ if [ "$code" -ne 0 ]; then
   if [ "$code" -eq 124 ]; then echo "did not end within $seconds s (ssh.timeouts.command)" >&2; else echo "exit status $code" >&2; fi
   exit 70
 fi
-(set -C; echo "$sum" >"$marker")
+(set -C; printf '%s\n' "$sum" "$command" >"$marker")

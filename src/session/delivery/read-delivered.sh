@@ -8,3 +8,4 @@ for name in ca.crt "$2.crt" "$2.key"; do
   echo
 done
 [ ! -f ".$2.reloaded" ] || echo "reloaded $(head -c 64 -- ".$2.reloaded")"
+[ ! -f ".$2.reloaded" ] || head -c 130 -- ".$2.reloaded" | sed -n '2s/^/reloaded-with /p'

@@ -14,6 +14,8 @@ export interface DeliverySeen {
   files: ReadonlyMap<string, DeliveredFile>
   /** The checksum of the files for which `reloadWith` has last succeeded. */
   reloaded: string | undefined
+  /** The checksum of that command. Earlier releases did not record it. */
+  reloadedWith?: string | undefined
 }
 
 export interface DeliveredFile {
@@ -95,7 +97,11 @@ function parseDelivered(stdout: string): DeliverySeen {
     ([, name = '', sha256 = '', mode = '', uid = '', owner = '', text = '']) =>
       [name, { sha256, mode: parseInt(mode, 8), uid, owner, certificates: certificatesIn(text) }] as const,
   )
-  return { files: new Map(files), reloaded: /^reloaded (.*)$/m.exec(stdout)?.[1] }
+  return {
+    files: new Map(files),
+    reloaded: /^reloaded (.*)$/m.exec(stdout)?.[1],
+    reloadedWith: /^reloaded-with (.*)$/m.exec(stdout)?.[1],
+  }
 }
 
 /** A damaged file counts as one without certificates, and is replaced. */

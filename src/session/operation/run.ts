@@ -11,6 +11,7 @@ import { openPki } from '../../pki/open.ts'
 import { checkEndedMembers } from '../../preflight/ended-members.ts'
 import { recordedOperation, recordPath, checkUnfinished, abortLine } from '../../preflight/operation/unfinished.ts'
 import { abortOperation, type AbortOptions, type Cancellation } from './abort.ts'
+import { checkController, type Needs } from './check-controller.ts'
 import { intentOf, noteSuspended, type PauseOptions } from './record.ts'
 import { knownOperation, differencesOf, progressOf, type OperationName } from './registry.ts'
 import type { ChangeOptions } from '../options.ts'
@@ -55,6 +56,8 @@ export interface Plan {
   /** The record, with all facts that the operation replaces, such as old addresses. */
   record: OperationRecord
   check?(): Promise<Problem[]>
+  /** `checkController` checks these before the first question. */
+  needs?: Needs
   /** Asks the user. Returns the answers that belong in the record. */
   ask?(): Promise<OperationRecord['args'] | void>
   /** The members of which a new operation saves a snapshot first, unless `--no-snapshot` is set. */
@@ -63,8 +66,8 @@ export interface Plan {
   editInventory?(keep: (more?: OperationRecord['args']) => Promise<void>): Promise<EditedInventory>
   /** Changes the hosts, with the edited inventory in the session. By default, runs the stages from the registry. */
   run?(session: Session, about: RunAbout): Promise<Outcome<ObservedState>>
-  /** Runs before `--continue` or `--no-pause` passes a pause of those stages. */
-  beforePassing?(session: Session): Promise<unknown>
+  /** Runs before `--continue` or `--no-pause` passes a pause of those stages. Returns false if the operation must stay paused. */
+  mayPass?(session: Session): Promise<boolean>
   report(session: Session, outcome: Outcome<ObservedState>, about: RunAbout): Promise<void>
 }
 
@@ -93,6 +96,7 @@ export async function runOperation(
   const plan = await operation.decide(found)
   if (plan === undefined) return exitCode.done
   refuse(session, (await plan.check?.()) ?? [])
+  await checkController(session, plan.record, seen, plan.needs)
   const answers = await plan.ask?.()
 
   let record = { ...plan.record, args: { ...plan.record.args, ...answers } }
@@ -111,10 +115,7 @@ export async function runOperation(
     pauses: options.pause === false ? 'all' : options.continue === true ? 'next' : undefined,
   }
   const now = { ...session, cluster }
-  const atPause = async (isPassed: boolean): Promise<boolean> => {
-    if (isPassed) await plan.beforePassing?.(now)
-    return isPassed
-  }
+  const atPause = async (isPassed: boolean): Promise<boolean> => isPassed && (await plan.mayPass?.(now)) !== false
   emit({ type: 'operation-step', operation: name, step: 'run' })
   const outcome = await (plan.run?.(now, about) ?? runRecorded(now, options, { ...about, atPause }, seen))
   emit({ type: 'operation-step', operation: name, step: 'report' })

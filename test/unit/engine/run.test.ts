@@ -63,6 +63,15 @@ describe('an operation of two stages with a pause', () => {
     expect([...words.values()]).toEqual([['new'], ['new']])
   })
 
+  test('stays paused in spite of --continue if the work of the pause has failed', async () => {
+    await converge(stages, provider(), context({ operation: true }))
+    await recordInstructions()
+    const continued = context({ operation: await recorded(), pauses: 'next' })
+    const outcome = await converge(stages, provider(), { ...continued, atPause: () => Promise.resolve(false) })
+    expect(outcome.pausedAt?.stage).toBe('trust both')
+    expect([...words.values()]).toEqual([['both'], ['both']])
+  })
+
   test('does not start again after its last stage is reached, and leaves no record', async () => {
     words = new Map([
       ['a', ['new']],

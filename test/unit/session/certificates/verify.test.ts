@@ -16,7 +16,7 @@ test('a member that still serves its previous certificate at a pause is restarte
   vi.mocked(proveServed).mockResolvedValueOnce({ stale, notSeen: [] }).mockResolvedValue({ stale: [], notSeen: [] })
   vi.mocked(provePeers).mockResolvedValue({ proved: 6, failed: [], notSeen: [] })
   const session = { emit: () => {}, ask: { confirm: () => Promise.resolve(true) }, connections: new Map() }
-  await proveCertificates(session as unknown as Session, {}, {} as PkiStore, 'rotate-certs --ca')
+  await proveCertificates(session as unknown as Session, {}, {} as PkiStore, { operation: 'rotate-certs --ca' })
   const [[restarting, , , running] = []] = vi.mocked(runStages).mock.calls
   expect(restarting?.on).toEqual(new Set(['node1']))
   expect(running).toEqual({ may: 'restart', isCertain: true, operation: 'rotate-certs --ca' })

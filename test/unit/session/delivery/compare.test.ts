@@ -40,6 +40,23 @@ test.each<[object, Partial<DeliveredFile>, string[]]>([
   expect((await compared(keys, 'app.key', edit)).changes.map(({ why }) => why)).toEqual(reasons)
 })
 
+test.each([
+  ['the same command', ['true'], true, [], 0],
+  ['another command', ['false'], true, ['reloadWith has changed, and has not run yet'], 0],
+  ['the marker of an earlier release', ['false'], false, [], 1],
+])('after a reload, with %s', async (_, words, isRecorded, reasons, unrecorded) => {
+  const store = await madePki(site())
+  await store.issue([{ ...leafRequest({ kind: 'client' }), name: 'app' }])
+  const { args = [], files = [] } = compareDeliveries(readings({ app: { reloadWith } }), store).changes[0]?.script ?? {}
+  const delivered = files.map(({ path, content: { sha256 }, mode, owner }): [string, DeliveredFile] => [
+    path.slice('/d/'.length),
+    { sha256, mode, owner, uid: '0', certificates: [] },
+  ])
+  const seen = { files: new Map(delivered), reloaded: args[3], reloadedWith: isRecorded ? args[4] : undefined }
+  const plan = compareDeliveries(readings({ app: { reloadWith: words } }, seen), store)
+  expect([plan.changes.map(({ why }) => why), plan.unrecorded.length]).toEqual([reasons, unrecorded])
+})
+
 test('a plan delivers a certificate that is not yet reissued', async () => {
   expect((await compared({}, 'app.key', {}, ['app'])).changes).toHaveLength(1)
 })

@@ -1,0 +1,68 @@
+import type { DesiredState, EtcdStage, StageTarget } from '../desired/state.ts'
+import { narrow, nextWave, stageAt } from '../engine/plan.ts'
+import type { Provider } from '../engine/playbook.ts'
+import type { Problem } from '../engine/problem.ts'
+import { areAllHealthy } from '../observe/all-healthy.ts'
+import { quorumOf } from '../etcd/quorum.ts'
+import type { ObservedState } from '../observe/state.ts'
+import type { ChangeOptions } from './options.ts'
+import type { Session } from './session.ts'
+
+type EtcdLike = Provider<DesiredState, ObservedState, StageTarget>
+
+/**
+ * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a member is not healthy, the
+ * changes before that restart may repair it, so the engine asks only when it is there.
+ */
+export function askBeforeDowntime(
+  provider: EtcdLike,
+  stages: readonly EtcdStage[],
+  { ask, on }: Pick<Session, 'ask' | 'on'>,
+  options: Pick<ChangeOptions, 'allowDowntime'>,
+): void {
+  const [prepare, guard] = [provider.prepare.bind(provider), provider.guard.bind(provider)]
+  // The user may agree after the run has begun, here or at a pause.
+  provider.guard = (...about) => {
+    const refusal = guard(...about)
+    return options.allowDowntime === true && refusal?.allowedBy !== undefined ? undefined : refusal
+  }
+  let isFirst = true
+  provider.prepare = async (seen, preparation) => {
+    const want = await prepare(seen, preparation)
+    if (want === undefined || preparation.purpose !== 'apply' || !isFirst) return want
+    isFirst = false
+    const { length } = want.cluster.nodes
+    if (length > quorumOf(length) || !areAllHealthy(want.cluster, seen)) return want
+    const { error, allowedBy } = firstRefusal(provider, stages, on, { want, seen }) ?? {}
+    if (error === undefined || allowedBy === undefined) return want
+    if (!(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
+    options.allowDowntime = true
+    return want
+  }
+}
+
+/** Predicts the waves until the first one that stops a member. A stage with a target has another desired state, which is not known yet. */
+function firstRefusal(
+  provider: EtcdLike,
+  stages: readonly EtcdStage[],
+  on: Session['on'],
+  { want, seen }: { want: DesiredState; seen: ObservedState },
+): Problem | undefined {
+  let predicted = seen
+  for (const stage of stages.slice(stageAt(stages, want, seen))) {
+    if (stage.target !== undefined) return undefined
+    for (let waves = 0; waves < maxWaves; waves++) {
+      const wanted = stage.want?.(want, predicted) ?? want
+      const wave = nextWave(narrow(stage.steps, on), wanted, predicted)
+      if (wave.length === 0) break
+      const down = wave.find(({ takesDown }) => takesDown !== undefined)
+      if (down !== undefined) return provider.guard(down, wanted, predicted)
+      predicted = wave.reduce((state, change) => change.predict(state), predicted)
+    }
+    if (stage.pause !== undefined) return undefined
+  }
+  return undefined
+}
+
+/** The predictions of a user's playbook may never end. */
+const maxWaves = 20

@@ -1,0 +1,32 @@
+import { AnotherRun } from '../engine/locks.ts'
+import { DeployErrors } from '../errors.ts'
+import { OperationUnfinished } from '../preflight/operation/unfinished.ts'
+import type { Session } from './session.ts'
+
+export function isUnfinished(error: unknown): boolean {
+  return (error instanceof DeployErrors ? error.problems : [error]).some((each) => each instanceof OperationUnfinished)
+}
+
+/**
+ * Returns the refusal that names another run which holds a lock now. An operation has its record while it runs, too, and must not be called
+ * unfinished then: the user would cancel or resume it.
+ */
+export async function liveRun({
+  connections,
+  fence,
+  signal,
+}: Pick<Session, 'connections' | 'fence' | 'signal'>): Promise<AnotherRun | undefined> {
+  const hosts = [...connections.values()].flatMap((each) => (each.kind === 'connected' ? [each.host] : []))
+  const found = await Promise.all(
+    hosts.map(async (host) => {
+      const options = { what: 'read the holder of the lock', signal, timeoutMs: 10_000 }
+      const result = await host.run([{ text: readHolder, args: [fence.dir] }], options).catch(() => undefined)
+      const holder = result?.blocks[0]?.stdout.trim() ?? ''
+      return holder === '' || holder === fence.holder ? [] : [new AnotherRun(host.name, holder)]
+    }),
+  )
+  return found.flat()[0]
+}
+
+/** Waits briefly, as a controller that has just ended may still be releasing the lock. */
+const readHolder = '[ ! -e "$1/holder" ] || flock -s -w 2 "$1/controller.lock" true || sed -n 3p "$1/holder"'

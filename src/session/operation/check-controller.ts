@@ -1,0 +1,72 @@
+import { dirname, join } from 'node:path'
+
+import { ClusterPki } from '../../desired/cluster-pki.ts'
+import { bringBinaries } from '../../desired/fetch-binaries.ts'
+import { usableClients } from '../../desired/revoked-clients.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { areAllHealthy } from '../../observe/all-healthy.ts'
+import { hostsOf } from '../../observe/new-nodes.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { openPki } from '../../pki/open.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { recordPath } from '../../preflight/operation/unfinished.ts'
+import { refuseUnwritable } from '../../pki/writable.ts'
+import { confirmOlderFiles } from '../ask-before-older-files.ts'
+import { pkiPassphrase } from '../secrets.ts'
+import type { Session } from '../session.ts'
+import { inputsOf, readBackupSecrets } from '../step-inputs.ts'
+import { knownOperation } from './registry.ts'
+
+/** The parts of the controller that an operation needs in any of its stages, or after them. */
+export interface Needs {
+  /** The members after the last stage. The controller must be able to issue their certificates, and have the binaries that the stages push. */
+  leadsTo?: Cluster | undefined
+  /** The operation writes to `pki/` even if no certificate is due. */
+  pki?: boolean
+  /** The operation issues certificates for clients, and writes them to `pki/CLUSTER/clients`. */
+  clientFiles?: boolean
+  /** Repairs leave this out: then a secret that cannot be read is only a warning. */
+  backupSecrets?: boolean
+}
+
+/** Refuses an operation, before its snapshot, record and edit, if a later part of it would fail on the controller. */
+export async function checkController(
+  session: Session,
+  record: OperationRecord,
+  seen: ObservedState,
+  { leadsTo, pki = false, clientFiles = false, backupSecrets = false }: Needs = {},
+): Promise<void> {
+  const { cluster } = session
+  refuseUnwritable(dirname(recordPath(cluster)), 'its operation record')
+  if (backupSecrets) await readBackupSecrets(session)
+  if (leadsTo === undefined && !pki && !clientFiles) return
+  const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+  // The run refuses a missing pki/, or creates it before its first change.
+  if (store !== undefined) {
+    const issues = leadsTo !== undefined && (await hasDue(session, store, leadsTo, seen))
+    if (issues || pki || clientFiles) refuseUnwritable(store.folder, 'certificates or facts about the cluster')
+    if (issues || (clientFiles && lacksClientLeaf(store))) await store.proveKey()
+    if (clientFiles)
+      for (const name of ['', ...usableClients(store), ...Object.keys(cluster.tls.clients)])
+        refuseUnwritable(join(store.folder, 'clients', name), 'the files for clients')
+  }
+  if (leadsTo === undefined) return
+  const stages = (await knownOperation(record))?.stages ?? []
+  const members = hostsOf(leadsTo, seen)
+  if (inputsOf(stages).binaries) {
+    const architectures = new Set(reachedHosts(members).flatMap(([, on]) => on.architecture ?? []))
+    await bringBinaries({ ...session, cluster: leadsTo, architectures, download: true })
+  }
+  await confirmOlderFiles(stages, session, members)
+}
+
+/** Also throws if the CA or the clocks allow no valid certificate. A repair does not wait for those of clients. */
+async function hasDue({ emit }: Session, store: PkiStore, all: Cluster, seen: ObservedState): Promise<boolean> {
+  const cluster = areAllHealthy(all, seen) ? all : { ...all, tls: { ...all.tls, clients: {} } }
+  return (await new ClusterPki({ cluster, emit }).toBeMade(store, hostsOf(cluster, seen))).length > 0
+}
+
+function lacksClientLeaf(store: PkiStore): boolean {
+  return usableClients(store).some((name) => store.leaf(name, 'client') === undefined)
+}
