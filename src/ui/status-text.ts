@@ -18,6 +18,7 @@ export function statusText(status: ClusterStatus, shown: Shown): string {
     [
       ...dueLines(status, colors),
       ...deliveryLines(status, colors),
+      ...clientLines(status, colors),
       ...oldBackups(status, colors),
       ...warningLines(status, colors),
     ],
@@ -140,6 +141,19 @@ function dueLines({ certificatesDue }: ClusterStatus, colors: Colors): string[] 
     const next = use === 'CA' ? 'etcd-deploy rotate-certs --ca' : 'etcd-deploy rotate-certs'
     return `${line('!', whose, subject, colors)} ${when} (${notAfter.slice(0, 10)}): ${next}`
   })
+}
+
+function clientLines({ clientCertificates = [] }: ClusterStatus, colors: Colors): string[] {
+  return clientCertificates
+    .filter(({ due }) => due)
+    .flatMap(({ client, notAfter, daysLeft, next }) => {
+      const when = daysLeft < 0 ? 'has expired' : `expires in ${countText(daysLeft, 'day')}`
+      return [
+        line('!', null, `the client certificate of ${client} ${when} (${notAfter.slice(0, 10)})`, colors),
+        `    write the next one, and copy it to the client: ${next}`,
+        `    if the client is gone: etcd-deploy certs revoke ${client}`,
+      ]
+    })
 }
 
 function deliveryLines({ deliveries = [], operation }: ClusterStatus, colors: Colors): string[] {

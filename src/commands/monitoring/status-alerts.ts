@@ -26,7 +26,7 @@ export function statusAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdCertificateExpiring',
       summary: `the {{ $labels.use }} certificate on ${member} has ${duration} left`,
-      next: 'Renew it: etcd-deploy rotate-certs, for a CA with --ca',
+      next: 'Renew it: etcd-deploy rotate-certs, for a CA with --ca; for a client, etcd-deploy status prints the command',
       warning: [`${certificateLeft} < ${warnS}`, '10m'],
       critical: [`${certificateLeft} < ${warnS / 3}`, '10m'],
     },

@@ -59,6 +59,7 @@ export function statusOf(reading: StatusReading): ClusterStatus {
     drift: driftStatus(reading),
     certificatesDue: certificatesDue(reading),
     ...(reading.deliveries && { deliveries: reading.deliveries }),
+    ...(reading.clientCertificates?.[0] && { clientCertificates: reading.clientCertificates }),
     backups: backupsStatus(reading, clusterId),
     warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
   }
@@ -164,6 +165,7 @@ function exitCodeFor(status: Omit<ClusterStatus, 'exitCode'>): ClusterStatus['ex
     (alarms?.length ?? 0) > 0
   if (broken) return 1
   if (status.deliveries?.some(({ due, differs }) => due || differs !== null) === true) return 4
+  if (status.clientCertificates?.some(({ due }) => due) === true) return 4
   const differs = drift.changes.length > 0 || drift.refused.length > 0
   const isOld = backups?.backupDue === true || backups?.copyDue === true || backups?.testDue === true
   return differs || isOld || certificatesDue.length > 0 || operation !== null ? 4 : 0

@@ -42,11 +42,12 @@ const families: readonly { name: string; help: string; samples: (status: Cluster
   {
     name: 'etcd_deploy_certificate_expiry_timestamp_seconds',
     help: 'When the certificate expires.',
-    samples: ({ members, certificatesDue, deliveries = [] }) =>
+    samples: ({ members, certificatesDue, deliveries = [], clientCertificates = [] }) =>
       [
         ...members.flatMap(({ name, certificates }) => certificates.map((each) => ({ ...each, host: name }))),
         ...certificatesDue,
         ...deliveries.map((each) => ({ ...each, use: `client ${each.client}` })),
+        ...clientCertificates.map((each) => ({ ...each, host: 'its machines', use: `client ${each.client}` })),
       ].flatMap(({ host, use, notAfter }): Sample[] =>
         notAfter === null ? [] : [[{ member: host, use }, seconds(notAfter)]],
       ),

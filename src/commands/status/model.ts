@@ -1,3 +1,4 @@
+import type { ClientCertificateStatus } from './client-certificates.ts'
 import type { AlarmStatus, ClusterAlarm } from '../../observe/cluster-alarms.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 
@@ -34,6 +35,8 @@ export interface ClusterStatus {
   certificatesDue: CertificateDue[]
   /** The client certificates on their machines. Absent if no client has `deliver`. */
   deliveries?: DeliveryStatus[]
+  /** The certificates of clients without `deliver`. Absent if there are none, or if this controller has no `pki/`. */
+  clientCertificates?: ClientCertificateStatus[]
   /** Null if the inventory sets no `backup`, or if no host could be read. */
   backups: BackupsStatus | null
   warnings: {

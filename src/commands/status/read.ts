@@ -19,6 +19,7 @@ import { seeMembers } from '../../session/adopt/see-members.ts'
 import { EtcdProvider } from '../../session/etcd-provider.ts'
 import { seeWires } from '../../observe/network/tls-endpoints.ts'
 import { readRejectedSources } from '../../observe/network/rejected-sources.ts'
+import { clientCertificates } from './client-certificates.ts'
 import { readSlowDisks } from './slow-disks.ts'
 import { historyWarnings } from './history.ts'
 import { urlsToAsk } from './member-reading.ts'
@@ -103,6 +104,7 @@ export async function readStatus(
     rejected,
     backups,
     deliveries,
+    clientCertificates: clientCertificates(cluster, pki, new Date()),
     operation: local,
     progress: progress?.text,
     warnings: [

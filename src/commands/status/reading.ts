@@ -2,6 +2,7 @@ import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { AskedSeen } from '../../observe/ask-cluster.ts'
 import type { BackupJson } from '../../session/backup/read-backups.ts'
+import type { ClientCertificateStatus } from './client-certificates.ts'
 import type { DeliveryStatus } from './model.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 import type { DriftSeen } from './drift.ts'
@@ -24,6 +25,7 @@ export interface StatusReading {
   /** Absent if the inventory sets no `backup`. */
   backups?: readonly BackupJson[] | undefined
   deliveries?: DeliveryStatus[] | undefined
+  clientCertificates?: ClientCertificateStatus[]
   operation: OperationRecord | undefined
   /** The current stage of the operation. */
   progress?: string | undefined
