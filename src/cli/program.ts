@@ -27,7 +27,7 @@ import type { ChangeOptions } from '../session/options.ts'
 import { addOwn } from './playbook-program.ts'
 import { addRecover } from './recover-program.ts'
 import { keepRepeatedOptions } from './repeated-options.ts'
-import { addRotateCerts } from './rotate-certs-program.ts'
+import { addRotateCerts, withoutMachines } from './rotate-certs-program.ts'
 import { addSnapshot } from './snapshot-program.ts'
 import { addSpace } from './space-program.ts'
 import { addStatus } from './status-program.ts'
@@ -123,6 +123,7 @@ export function program(version: string, end: (code: number) => void): Command {
     )
     .option('--continue', 'continue after the pause, when all clients use https')
     .option('--no-pause', 'skip the pause, if no clients run outside the hosts')
+    .option('--without <names>', withoutMachines)
     .option('--no-snapshot', noSnapshot)
     .action(async (file: string | undefined, options: TlsEnableOptions) =>
       end(await (await import('../commands/tls-enable/command.ts')).tlsEnable(withFile(options, file))),
