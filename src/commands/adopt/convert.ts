@@ -11,7 +11,7 @@ import { reached, reachedHosts, type ObservedState } from '../../observe/state.t
 import type { KeyPair } from '../../pki/ca.ts'
 import { readForeignCa } from '../../pki/read-foreign-ca.ts'
 import { openPki } from '../../pki/open.ts'
-import { notConfirmed } from '../../session/confirm.ts'
+import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
 import { seeMembers } from '../../session/adopt/see-members.ts'
 import { beginOperation } from '../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
@@ -91,6 +91,8 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       ...checkObstacles(session, etcds, seen),
       ...(await checkHealth(session, seen, own !== undefined)),
     ],
+    // The run itself gets the binaries, as it can fall back to those of the hosts.
+    needs: { backupSecrets: own === undefined },
     ask: async () => {
       if (own !== undefined) return
       const key = given === undefined ? ca?.at : undefined
@@ -104,6 +106,7 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
             'each kube-apiserver is without its store while the member of its host is converted, for up to a minute',
         })
       if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
+      await confirmQuorumImpact(session, options, { names: open, why: 'to convert it' }, seen)
     },
     snapshot: { of: session },
     run: async (_, about) => {
@@ -117,8 +120,8 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
         )
         await importCertificates(session, all, { clusterId, given })
       }
-      await securePeerUrl(session, seen)
       const ready = etcds.size === 0 ? session : await keepBinaries(session, etcds, seen)
+      await securePeerUrl(session, seen)
       const { default: playbook } = await import('../../../playbooks/adopt.ts')
       return runStages(ready, playbook.stages, options, { may: 'change', adopts: true, ...about })
     },

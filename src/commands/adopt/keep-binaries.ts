@@ -36,8 +36,9 @@ export async function keepBinaries(
     const isOfficial = 'kind' in cluster.binaries && cluster.binaries.kind === 'official'
     if (signal.aborted || !(error instanceof DeployError) || !hasAll || !isOfficial) throw error
     emit({ type: 'warning', message: `${error.message}; the programs that run now are copied to ${bin} on each host` })
-    await copyPrograms(session, etcds)
+    // The edit may be refused, so it comes before any host is changed.
     await editInventoryFile(session, [{ path: ['binaries', 'installed'], to: bin }])
+    await copyPrograms(session, etcds)
     return { ...session, cluster: { ...cluster, binaries: { kind: 'installed', path: bin } } }
   }
 }

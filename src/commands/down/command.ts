@@ -1,9 +1,12 @@
+import { dirname } from 'node:path'
+
 import { exitCode, refusedError, usageError, type ExitCode } from '../../errors.ts'
 import { readOperation, removeOperation, type OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { converge } from '../../engine/run.ts'
 import { openPki } from '../../pki/open.ts'
+import { refuseUnwritable } from '../../pki/writable.ts'
 import { checkDeletedData } from '../../preflight/data/deleted.ts'
 import { downProvider } from '../../session/down-provider.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -43,8 +46,11 @@ export function down(options: DownOptions): Promise<ExitCode> {
     const purge = options.purge === true
     const { cluster, emit } = session
     const recorded = await readOperation(recordPath(cluster))
-    // The last step records the end of the cluster in `pki/`. Fail now if it cannot be read.
-    const clusterId = (await openPki(cluster.pki.dir, cluster.name))?.formed?.clusterId
+    // The last step records the end of the cluster in `pki/`. Fail now if it cannot be read or written.
+    const store = await openPki(cluster.pki.dir, cluster.name)
+    const clusterId = store?.formed?.clusterId
+    if (store?.formed !== undefined) refuseUnwritable(store.folder, 'the end of the cluster')
+    if (recorded !== undefined) refuseUnwritable(dirname(recordPath(cluster)), 'the end of the unfinished operation')
     const without = new Set(options.without?.split(',').map((name) => name.trim()))
     refuseReachable(session, without)
     const before = await seeHosts(session)

@@ -158,6 +158,7 @@ function planOf(
       if (isNew) return checkBegin(wanted, way, seen, isNamed)
       return own === record ? [] : checkTurn(wanted, own, seen)
     },
+    needs: { leadsTo: wanted.cluster },
     ask: async () => {
       const names = wanted.cluster.nodes.map(({ name }) => name)
       if (isNew) await confirmQuorumImpact(wanted, options, { names, why: 'to run another release' }, seen)
