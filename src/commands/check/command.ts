@@ -14,7 +14,7 @@ import type { LoadResult } from './model.ts'
 import { readRoundTrips, withExactClocks } from './network.ts'
 import { checkText } from './text.ts'
 import { writeTiming } from './timing.ts'
-import { verdictOf, type Measured } from './verdict.ts'
+import { isComplete, verdictOf, type Measured } from './verdict.ts'
 
 export interface CheckOptions extends CommonOptions {
   write?: true
@@ -29,7 +29,8 @@ export function check(options: CheckOptions): Promise<ExitCode> {
     const result = verdictOf({ ...measured, cluster: edited ?? session.cluster })
     const view = { colors: await colorsOf('stdout'), columns: process.stdout.columns ?? 120 }
     session.answer(`${options.json === true ? JSON.stringify(result) : checkText(result, view)}\n`)
-    return result.suits && edited !== undefined ? exitCode.done : exitCode.differs
+    if (!result.suits || edited === undefined) return exitCode.differs
+    return isComplete(result) ? exitCode.done : exitCode.failed
   })
 }
 
@@ -54,6 +55,6 @@ async function measure(connected: Session, { load: size }: CheckOptions): Promis
       ? await task(emit, { id: 'disks', what: `measure the disks for ${measuredS} s` }, () =>
           measureDisks(session, seen, () => sleep(measuredS * 1000, null, { signal })),
         )
-      : await withLoad(session, seen, size, (run) => measureDisks(session, seen, run))
+      : await withLoad(session, seen, size, (run) => measureDisks(session, seen, run, { writes: true }))
   return { cluster, seen, hosts, disks, load }
 }

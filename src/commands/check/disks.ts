@@ -18,26 +18,36 @@ export type DiskMeasured = { source: DiskCheck['source']; histograms: DiskHistog
 
 export const measuredS = 10
 
-/** Reads running members before and after `meanwhile`. Hosts without a running member get a throwaway etcd. */
+/**
+ * Reads running members before and after `meanwhile`. Hosts without a running member get a throwaway etcd, and so do those of
+ * members that have written too little, unless `meanwhile` makes them write.
+ */
 export async function measureDisks<T>(
   session: Session,
   seen: ObservedState,
   meanwhile: () => Promise<T>,
+  { writes } = { writes: false },
 ): Promise<[Map<NodeName, DiskMeasured>, T]> {
   const { cluster } = session
   const pki = await openPki(cluster.pki.dir, cluster.name).catch(() => undefined)
   const connections = new Map([...session.connections].filter(([name]) => reached(seen, name)?.process !== undefined))
   const read = () => seeWires({ ...session, connections }, pki?.leaf(adminName, 'client'))
-  const vacant = reachedHosts(seen).filter(([name]) => !connections.has(name))
   const first = await read()
-  const [ofVacant, result] = await Promise.all([
-    Promise.all(vacant.map(async ([name, on]) => [name, await throwaway(session, name, on)] as const)),
+  const hasFigures = (name: NodeName): boolean => {
+    const metrics = first.get(name)?.metrics
+    return metrics?.kind === 'read' && (writes || !('why' in memberDisk(undefined, metrics)))
+  }
+  const others = reachedHosts(seen).filter(([name]) => !hasFigures(name))
+  const [ofThrowaways, result] = await Promise.all([
+    Promise.all(others.map(async ([name, on]) => [name, await throwaway(session, name, on)] as const)),
     meanwhile(),
   ])
-  const ofMembers = [...(await read())].map(
-    ([name, { metrics }]) => [name, memberDisk(first.get(name)?.metrics, metrics)] as const,
-  )
-  return [new Map([...ofVacant, ...ofMembers]), result]
+  const disks = new Map(ofThrowaways)
+  for (const [name, { metrics }] of await read()) {
+    const own = memberDisk(first.get(name)?.metrics, metrics)
+    if (!('why' in own) || !disks.has(name)) disks.set(name, own)
+  }
+  return [disks, result]
 }
 
 /** The histograms count from the start of the member, so only their difference shows the present state. */
@@ -55,9 +65,13 @@ export function memberDisk(first: MetricsSeen | undefined, second: MetricsSeen):
 async function throwaway(session: Session, host: NodeName, on: ReachedHost): Promise<DiskMeasured> {
   const { cluster, connections, signal } = session
   const { data, wal = data } = clusterOn(cluster, host).paths
-  // etcd reserves two log files of 64 MB, which must not fill the disk.
-  if ([data, wal].some((path) => (on.space.get(path)?.freeKiB ?? 0) < 256 * 1024))
-    return { why: 'a throwaway etcd needs 256 MiB of free space', next: [] }
+  // etcd reserves two log files of 64 MB, which must not fill the disk. A running member needs as much for itself.
+  const neededMiB = on.process === undefined ? 256 : 512
+  if ([data, wal].some((path) => (on.space.get(path)?.freeKiB ?? 0) < neededMiB * 1024))
+    return {
+      why: `a throwaway etcd needs ${neededMiB} MiB of free space`,
+      next: ['free space, then run the same command again'],
+    }
   const files = (await missingPrograms(session, host, programs)).filter(({ path }) => path === `${programs}/etcd`)
   const args = [programs, files[0]?.path ?? layoutOf(cluster).etcd, wal, data, String(measuredS)]
   const what = 'write to a throwaway etcd'

@@ -3,6 +3,7 @@ import { table } from '../../ui/table.ts'
 import { cleanLine, wrap } from '../../ui/text.ts'
 import { bytesText } from '../../ui/units.ts'
 import type { CheckJson, Finding, HostCheck } from './model.ts'
+import { isComplete } from './verdict.ts'
 
 export function checkText(result: CheckJson, { colors, columns }: { colors: Colors; columns: number }): string {
   const { hosts, recommended, load } = result
@@ -18,8 +19,9 @@ export function checkText(result: CheckJson, { colors, columns }: { colors: Colo
       marked(mark, host === null ? message : `${host}: ${message}`),
       ...next.map((line) => `  ${colors.dim(cleanLine(line))}`),
     ])
+  const passed = isComplete(result) ? colors.green('✔') : colors.yellow('!')
   return [
-    marked(result.suits ? colors.green('✔') : colors.red('✖'), result.verdict),
+    marked(result.suits ? passed : colors.red('✖'), result.verdict),
     tableOf(['FSYNC P99', 'COMMIT P99', 'IOPS', 'FSYNCS', 'MEASURED WITH'], diskCells),
     tableOf(['CPUS', 'MEMORY', 'FILE SYSTEM', 'FREE', 'CLOCK'], hardwareCells),
     hosts.length > 1 &&

@@ -42,7 +42,7 @@ export function verdictOf(measured: Measured): CheckJson {
     'a failed performance check': failedLoad(load),
   }).filter(([, findings]) => findings.length > 0)
   const { name, text } = hardwareClass(hosts)
-  const proviso = hosts.some(({ disk }) => disk === null) ? 'If their disks are fast enough, these' : 'These'
+  const proviso = isComplete({ hosts }) ? 'These' : 'Not every disk was measured. If their disks are fast enough, these'
   return {
     v: 1,
     type: 'check',
@@ -63,6 +63,10 @@ export function verdictOf(measured: Measured): CheckJson {
       ...clockProblems(seen).map(findingOf),
     ],
   }
+}
+
+export function isComplete({ hosts }: Pick<CheckJson, 'hosts'>): boolean {
+  return hosts.every(({ disk }) => disk !== null)
 }
 
 function causeText([cause, findings]: [string, Finding[]]): string {

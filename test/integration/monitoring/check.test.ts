@@ -82,13 +82,12 @@ describe.runIf(isIncluded('check'))('check', { timeout: 240_000 }, () => {
     expect(result.hosts[1]?.disk?.sequentialIops).toBeLessThan(50)
   })
 
-  test('up accepts the files of a check that a power cut has ended, and a running cluster is only read', async () => {
+  test('up accepts the files of a check that a power cut has ended, and a new cluster is measured without writes to it', async () => {
     await hostOutput('node1', 'mkdir -p /var/lib/etcd/.etcd-deploy-check/data/member')
     await expectDone(site.run('up'))
     const result = await check()
-    expect(result.warnings.map(({ message }) => message)).toContain(
-      'its disk was not measured: the member has written too little',
-    )
+    expect(result.hosts.map(({ disk }) => disk?.source)).toEqual(result.hosts.map(() => 'throwaway etcd'))
+    expect(await leftovers()).not.toContain('.etcd-deploy-check')
     expect(await hostOutput('node1', 'etcdctl get any -w json')).toContain('"revision":1,')
   })
 

@@ -46,7 +46,7 @@ test.each<[RegExp, boolean, Second]>([
   [/class medium .*; class large needs 8 CPUs and 32 GiB of memory/, true, { hardware: hardware() }],
   [/class medium .*; class large needs 500 sequential IOPS/, true, { disk: writes({ 4: 500 }) }],
   [/only for tests; class small needs 2 CPUs/, true, { hardware: hardware({ cpus: 1 }) }],
-  [/^If their disks are fast enough/, true, { disk: { why: 'idle', next: [] } }],
+  [/^Not every disk was measured. If their disks are fast enough/, true, { disk: { why: 'idle', next: [] } }],
   [/a slow disk on node2\.$/, false, { disk: writes({ 30: 100 }) }],
   [/a slow disk on node2\.$/, false, { disk: writes({}) }],
   [/file system on node2/, false, { on: { space: new Map([['/d', { freeKiB: 1e9, fileSystem: 'tmpfs' }]]) } }],
