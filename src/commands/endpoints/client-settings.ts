@@ -65,7 +65,9 @@ export function clientSettings(
       })
     }
     case 'milvus': {
-      const ssl = { enabled: String(hasTls), tlsCert: certFile, tlsKey: keyFile, tlsCACert: caFile }
+      // Milvus demands TLS 1.3 by default, which older releases of etcd lack and `tls-max-version` can turn off.
+      const tlsMinVersion = hasTls ? '1.2' : undefined
+      const ssl = { enabled: String(hasTls), tlsCert: certFile, tlsKey: keyFile, tlsCACert: caFile, tlsMinVersion }
       return yaml({ etcd: { endpoints: hosts.join(','), rootPath: 'by-dev', ssl } })
     }
   }

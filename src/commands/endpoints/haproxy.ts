@@ -18,14 +18,15 @@ interface Place {
  * `observe layer4`: with `shutdown-sessions`, that closes the connection that finds a member stopped, instead of passing it to another.
  */
 export function haproxyConfig(cluster: Cluster, listen: Place, files: Omit<ClientAccess, 'endpoints'>): string {
-  const { name, nodes, version } = cluster
+  const { name, nodes } = cluster
+  const buffer = '\n  # The check must read far into /metrics.\n  tune.bufsize 262144'
   const waitMs = 2 * Math.max(1000, ...nodes.map(({ settings }) => timingOf(settings).electionMs))
   const key = '\n  # Finds NAME.key beside NAME.crt.\n  ssl-load-extra-del-ext'
   return `# Written by etcd-deploy endpoints --for haproxy. Write it again after a change of members or an upgrade.
 global
   log /dev/log daemon notice
   user haproxy
-  group haproxy${files.certFile === undefined ? '' : key}
+  group haproxy${files.certFile === undefined ? '' : key}${learnersPass(cluster) ? buffer : ''}
 
 listen etcd-${name}
   bind ${placeText(listen)}
@@ -42,7 +43,7 @@ listen etcd-${name}
   timeout client-fin 30s
   timeout server-fin 30s
   option tcpka
-  option httpchk GET ${checkPath(version)}
+  ${checkLines(cluster).join('\n  ')}
   timeout check ${waitMs}ms
   # During an election, all members fail the check. Three checks take longer than an election.
   default-server check inter ${waitMs}ms fall 3 rise 2 on-marked-down shutdown-sessions
@@ -77,9 +78,29 @@ export function listenWarnings(cluster: Cluster, common: readonly string[], { ad
   ]
 }
 
-/** `/health` is true on a learner. A full quota makes it fail on all members, unless the release knows `exclude`. */
-function checkPath(version: string): string {
-  return atLeast(version, minorSeries(version) === '3.4' ? '3.4.29' : '3.5.11') ? '/readyz' : '/health?exclude=NOSPACE'
+function checkLines(cluster: Cluster): string[] {
+  const path = hasReadyz(cluster) ? '/readyz' : '/health?exclude=NOSPACE'
+  if (!learnersPass(cluster)) return [`option httpchk GET ${path}`]
+  const get = (uri: string): string[] => ['http-check connect default', `http-check send meth GET uri ${uri}`]
+  return [
+    'option httpchk',
+    ...get(path),
+    'http-check expect status 200',
+    '# A learner passes that check, but rejects the requests of clients.',
+    ...get('/metrics'),
+    'http-check expect ! string "etcd_server_is_learner 1"',
+  ]
+}
+
+/** A full quota makes `/health` fail on all members, unless the release knows `exclude`. With `enable-v2`, the client port has no `/readyz`. */
+function hasReadyz({ version, nodes }: Cluster): boolean {
+  const lacksIt = nodes.some((node) => node.settings['enable-v2'] === 'true' && metricsPlace(node) === undefined)
+  return !lacksIt && atLeast(version, minorSeries(version) === '3.4' ? '3.4.29' : '3.5.11')
+}
+
+/** Learners exist from 3.4 on. `/health` is true on them, and so is `/readyz` before 3.5.19. */
+function learnersPass(cluster: Cluster): boolean {
+  return atLeast(cluster.version, '3.4') && !(hasReadyz(cluster) && atLeast(cluster.version, '3.5.19'))
 }
 
 function serverLine(node: Node, { caFile, certFile }: Omit<ClientAccess, 'endpoints'>): string {

@@ -6,7 +6,7 @@ import type { TLSSocket } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Tls } from '../../instruments/grpc.ts'
 import { debianMissing } from '../../lab/debian.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, leadership } from '../support/cluster.ts'
 import { includedKinds } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -115,6 +115,22 @@ for (const [kind, options] of Object.entries(kinds))
       expect(await hostOutput('node1', fill)).toContain('NOSPACE')
       expect(await failuresDuring((await clientsOf(site)).tls, () => sleep(8000))).toEqual([])
       await expect.poll(inUse, patience).toEqual(members)
+    })
+
+    test('leaves out a learner', async () => {
+      await start('--listen', address)
+      const id = await hostOutput('node1', 'etcdctl member list | grep node3 | cut -d, -f1')
+      await hostOutput('node3', 'systemctl stop etcd')
+      await hostOutput('node1', `etcdctl member remove ${id}`)
+      const add = `etcdctl member add node3 --learner --peer-urls https://${labHost('node3').address}:2380`
+      await expect.poll(async () => (await onHost('node1', add)).code, patience).toBe(0)
+      await expect.poll(inUse, patience).toEqual(['node1', 'node2'])
+      const learner = 'env ETCD_DATA_DIR=/var/lib/etcd/learner ETCD_INITIAL_CLUSTER_STATE=existing /opt/etcd/bin/etcd'
+      await hostOutput('node3', `systemd-run --unit learner -p EnvironmentFile=/etc/etcd/etcd.env ${learner}`)
+      await expect.poll(async () => (await onHost('node3', 'etcdctl get a --consistency=s')).code, patience).toBe(0)
+      await sleep(8000)
+      expect(await checks()).toMatch(/,node3,.*,DOWN,.*,L7(RSP|STS),/)
+      expect(await inUse()).toEqual(['node1', 'node2'])
     })
   })
 

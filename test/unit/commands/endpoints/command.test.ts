@@ -160,6 +160,7 @@ test('milvus: gets a certificate even if members ask for none, and a warning abo
     tlsCert: /k/m.crt
     tlsKey: /k/m.key
     tlsCACert: /k/ca.crt
+    tlsMinVersion: 1.2
 `)
   expect(stderr).toContain('ETCD_ENDPOINTS')
 })

@@ -9,10 +9,13 @@ const one = (node: object) => ({ nodes: { a: { address: '10.0.0.1', ...node } } 
 
 test.each<[Record<string, unknown>, string]>([
   [{ version: '3.3.25' }, 'GET /health'],
-  [{ version: '3.4.28' }, 'GET /health'],
-  [{ version: '3.4.29' }, 'GET /readyz'],
-  [{ version: '3.5.10' }, 'GET /health'],
-  [{ version: '3.5.11' }, 'GET /readyz'],
+  [{ version: '3.4.28' }, 'GET uri /health'],
+  [{ version: '3.4.29' }, 'GET uri /readyz'],
+  [{ version: '3.5.10' }, 'GET uri /health'],
+  [{ version: '3.5.11' }, 'GET uri /readyz'],
+  [{ version: '3.5.18' }, 'expect ! string "etcd_server_is_learner 1"'],
+  [{ version: '3.5.19' }, 'option httpchk GET /readyz'],
+  [{ version: '3.5.30', settings: { 'enable-v2': true } }, 'GET uri /health'],
   [{}, 'timeout client 24d\n  timeout server 24d\n'],
   [{ settings: { 'election-timeout': 5000, 'heartbeat-interval': 500 } }, 'inter 10000ms'],
   [
