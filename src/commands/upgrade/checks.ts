@@ -6,6 +6,7 @@ import type { Cluster } from '../../inventory/model.ts'
 import { areInstalled } from '../../desired/installed-binaries.ts'
 import { learners, voters } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { v2KeysOf, v2KeysText } from '../../observe/v2-keys.ts'
 import { releaseOf } from '../../desired/upgrade-path.ts'
 
 /** `snapshot`: the file to name if only a restore leads to this release. */
@@ -59,6 +60,7 @@ function checkHealth(cluster: Cluster, seen: ObservedState): Problem[] {
 
 /** Refuses `enable-v2` before an upgrade to 3.6, which panics on v2 entries in the log. */
 function v2Enabled(cluster: Cluster, seen: ObservedState): Problem[] {
+  const keys = v2KeysOf(seen)
   return reachedHosts(seen).flatMap(([host, on]) => {
     const from = releaseOf(cluster, on)
     const isOn = on.process?.environment['ETCD_ENABLE_V2'] === 'true'
@@ -66,6 +68,7 @@ function v2Enabled(cluster: Cluster, seen: ObservedState): Problem[] {
     return refusalOn(host, {
       message: `it runs with enable-v2, and etcd ${cluster.version} crashes on v2 entries in its log`,
       tried: 'read the environment of its process',
+      ...(keys.length > 0 && { answered: `keys of the v2 API: ${v2KeysText(keys)}` }),
       next: [
         `move all v2 keys to v3, delete them in v2, and remove enable-v2 from the settings (with version: '${from}' in the inventory)`,
         'then run etcd-deploy up, and this command again',

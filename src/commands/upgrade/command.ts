@@ -28,10 +28,11 @@ import {
 import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
 import { checkSameData } from '../../session/same-data.ts'
-import { checkAlarms, checkAuth, checkV2Keys } from './check-cluster.ts'
+import { checkAlarms, checkAuth } from './check-cluster.ts'
 import { checkInstalled, checkOutdated, checkPath, checkUpgrade } from './checks.ts'
 import { wasReverted, editRelease, withRelease } from './edit-release.ts'
 import { savedSnapshot } from './saved-snapshot.ts'
+import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
 
 const operationName = 'upgrade'
 /** A CA rotation may be paused during the upgrade. */
@@ -165,7 +166,13 @@ function planOf(
     },
     snapshot: { of: session },
     editInventory: async (keep) => {
-      const { cluster, isEdited } = await editRelease(session, way.to, () => keep())
+      const enablesV2 = needsEnableV2(wanted.cluster, way, seen)
+      if (enablesV2)
+        session.emit({
+          type: 'note',
+          message: 'the cluster has keys of the v2 API, which etcd 3.4 serves only with enable-v2',
+        })
+      const { cluster, isEdited } = await editRelease(session, way.to, { beforeWriting: () => keep(), enablesV2 })
       const message = `${cluster.file} does not have the new release yet`
       return { cluster, ...(!isEdited && { open: { message, next: 'edit it, then run:' } }) }
     },

@@ -18,9 +18,9 @@ import { translateSettings, type Translation } from './translate-settings.ts'
 export async function editRelease(
   session: Session,
   release: string,
-  beforeWriting?: () => Promise<void>,
+  { beforeWriting, enablesV2 }: { beforeWriting?: () => Promise<void>; enablesV2?: boolean } = {},
 ): Promise<{ cluster: Cluster; isEdited: boolean }> {
-  const { cluster, edits, removed } = await withRelease(session, release)
+  const { cluster, edits, removed } = await withRelease(session, release, enablesV2)
   if (edits.length === 0) return { cluster, isEdited: true }
   const meaning = ({ version, nodes }: Cluster) => [version, nodes.map(({ settings }) => settings)]
   const outcome = await changeInventoryFile(session, {
@@ -42,9 +42,14 @@ export async function wasReverted({ cluster }: Session, release: string): Promis
 }
 
 /** Returns the cluster with this release. It rejects settings that the release has under no name. */
-export async function withRelease({ cluster }: Session, release: string): Promise<Translation & { cluster: Cluster }> {
+export async function withRelease(
+  { cluster }: Session,
+  release: string,
+  enablesV2 = false,
+): Promise<Translation & { cluster: Cluster }> {
   const { inventory } = await readInventory(cluster.file)
-  const { edits, removed } = await editsFor(cluster, inventory, release)
+  const { edits: ofRelease, removed } = await editsFor(cluster, inventory, release)
+  const edits = [...ofRelease, ...(enablesV2 ? [{ path: ['settings', 'enable-v2'], to: true }] : [])]
   const next = 'correct this, or choose another release'
   return { edits, removed, cluster: editedCluster(cluster.file, withEdits(inventory, edits, removed), next) }
 }

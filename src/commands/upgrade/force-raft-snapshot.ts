@@ -8,16 +8,19 @@ import { reached, reachedHosts, withHost, type ReachedHost, type ObservedState }
 import type { DesiredMember, DesiredState, EtcdStep, EtcdStage } from '../../desired/state.ts'
 import { releaseOf } from '../../desired/upgrade-path.ts'
 import { shellFile } from '../../shell-file.ts'
+import { hasV2Content, stopAtV2Content } from './v2-keys.ts'
 
 /** Reached once every member has a snapshot of its log at raft index `past` or later. Members that already run the next release need none. */
 export function snapshotStage(past: bigint, steps: readonly EtcdStep[]): EtcdStage {
   return {
     name: 'every member has a new snapshot of its log',
-    steps,
+    steps: [stopAtV2Content(past), ...steps],
     waitUntilReached: true,
     want: withRunningSettings,
     reached: ({ cluster }, seen) =>
-      reachedHosts(seen).every(([, on]) => releaseOf(cluster, on) === cluster.version || !isBehind(on, past)),
+      reachedHosts(seen).every(
+        ([, on]) => releaseOf(cluster, on) === cluster.version || !(isBehind(on, past) || hasV2Content(cluster, on)),
+      ),
   }
 }
 
