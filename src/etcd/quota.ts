@@ -10,3 +10,13 @@ export function quotaOf(setting: string | undefined): number | undefined {
 
 /** Warn about the quota from this share on. */
 export const nearlyFull = 0.8
+
+/** So little of the quota is left that the alarm NOSPACE comes soon. */
+export function isAtQuota(sizeBytes: number, quotaBytes: number): boolean {
+  return quotaBytes - sizeBytes < notableBytes(quotaBytes)
+}
+
+/** The least amount of space that makes a difference with this quota. */
+export function notableBytes(quotaBytes: number): number {
+  return Math.min(100 * 2 ** 20, quotaBytes / 10)
+}

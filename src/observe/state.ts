@@ -69,6 +69,8 @@ export interface ReachedHost {
   formed: FormedSeen | undefined
   operation: OperationRecord | undefined
   etcd: EtcdSeen | undefined
+  /** The size of the database of a stopped member, as it counts for the quota. */
+  storedBytes?: number | undefined
   /** The first top-level keys of the v2 API. `isServed`: the member has listed them; otherwise they were found in its files. */
   v2?: { keys: readonly string[]; isServed: boolean } | undefined
   recovery?: RecoverySeen | undefined

@@ -1,10 +1,10 @@
 import { exitCode } from '../errors.ts'
-import { errorOn, warningOn, type Problem } from '../engine/problem.ts'
-import { envValues } from '../etcd/env-file.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { errorOn, refusalOn, warningOn, type Problem } from '../engine/problem.ts'
 import { nearlyFull, quotaOf } from '../etcd/quota.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
-import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
+import { activeAlarms } from '../observe/active-alarms.ts'
+import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
+import { isStopped, neededBytes, quotaNow } from '../observe/stored-database.ts'
 
 /**
  * Members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops the writes of the whole
@@ -42,6 +42,21 @@ export function quotaProblems(cluster: Cluster, seen: ObservedState): Problem[] 
   })
 }
 
+/** Stopped members that have missed a larger quota. They would stop the writes of the whole cluster if they started with their files. */
+export function writtenQuotaProblems(cluster: Cluster, seen: ObservedState): Problem[] {
+  const needed = neededBytes(seen)
+  if (needed === undefined || activeAlarms(seen).length > 0) return []
+  return reachedHosts(seen).flatMap(([host, on]) => {
+    const quota = quotaNow(cluster, on) ?? Infinity
+    if (!isStopped(on) || needed < quota) return []
+    return refusalOn(host, {
+      message: `the database has ${mebibytes(needed)} MiB, but this member would start with a quota of ${Math.floor(quota / 2 ** 20)} MiB, so the cluster would reject all writes`,
+      tried: 'read the files that etcd starts with',
+      next: `start it with the ${setting} of the inventory: etcd-deploy up`,
+    })
+  })
+}
+
 /** Nodes that would reject writes after the restore of a snapshot of this size, and the text for their quota. */
 export function quotaBelow(cluster: Cluster, sizeBytes: number): { names: string[]; quota: string } | undefined {
   const short = cluster.nodes.filter((node) => sizeBytes >= (wantedQuota(node) ?? Infinity))
@@ -68,13 +83,6 @@ function wantedQuota({ settings }: Node): number | undefined {
 
 function isQuotaSet({ settings }: Node): boolean {
   return Number(settings[setting] ?? 0) !== 0
-}
-
-/** The quota of the running member, or the one with which it would start. */
-function quotaNow(cluster: Cluster, { process, files }: ReachedHost): number | undefined {
-  const text = files.get(layoutOf(cluster).env)?.text
-  const environment = process?.environment ?? (text === undefined ? undefined : envValues(text))
-  return environment === undefined ? undefined : quotaOf(environment['ETCD_QUOTA_BACKEND_BYTES'])
 }
 
 function quotaText(bytes: number, isSet: boolean): string {

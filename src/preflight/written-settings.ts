@@ -5,6 +5,7 @@ import { layoutOf } from '../etcd/layout.ts'
 import { serviceLines, variablesOf, wordsOf } from '../etcd/unit-lines.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
+import { writtenQuotaProblems } from './quota.ts'
 
 /**
  * `restart` and `start` write no files, so etcd would read changes that were made by hand. `up` needs no such check: it writes the files
@@ -12,7 +13,7 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/s
  */
 export function writtenProblems(cluster: Cluster, seen: ObservedState): Problem[] {
   const at = layoutOf(cluster)
-  return reachedHosts(seen).flatMap(([host, on]) =>
+  const edited = reachedHosts(seen).flatMap(([host, on]) =>
     [...dangers(at.env, on), ...dangers(at.unit, on), ...otherIdentity(at.env, on)].flatMap(({ path, what, why }) =>
       refusalOn(host, {
         message: `${path} sets ${what}: ${why}`,
@@ -21,6 +22,7 @@ export function writtenProblems(cluster: Cluster, seen: ObservedState): Problem[
       }),
     ),
   )
+  return [...edited, ...writtenQuotaProblems(cluster, seen)]
 }
 
 interface Danger {

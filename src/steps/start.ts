@@ -4,6 +4,7 @@ import type { Script } from '../host/host.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { pushAsItStarts } from './binaries.ts'
+import { insteadOfStart } from './catch-up.ts'
 import { hostChange } from './host-change.ts'
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
 import {
@@ -37,7 +38,7 @@ export const start: EtcdStep = {
     return reachedHosts(seen).flatMap(([host, on]) => {
       const member = want.members.get(host)
       if (member === undefined || isHealthy(on)) return []
-      if (on.process === undefined) return startsOf(want, member, on, seen)
+      if (on.process === undefined) return insteadOfStart(want, member.node, seen) ?? startsOf(want, member, on, seen)
       // Waiting does not help if the member runs with other settings than desired: it needs a restart.
       if (!runsAsWanted(on.process, member)) {
         const why = describeDifferences(on.process, member)

@@ -3,7 +3,7 @@ import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import { hasQuorum } from '../../observe/members.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { bytesText } from '../../ui/units.ts'
 import { databasesOf, type Database } from './databases.ts'
 import { defragTool } from './steps.ts'
@@ -20,15 +20,21 @@ export function checkNotCorrupt(seen: ObservedState): Problem[] {
 
 export function checkHasQuorum(cluster: Cluster, seen: ObservedState): Problem[] {
   if (hasQuorum(cluster, seen)) return []
+  const isAnothers = reachedHosts(seen).some(([, { formed, others }]) => formed === undefined && others.length > 0)
   return refusal({
     message: 'too few members are healthy to reclaim space',
     tried: 'count the healthy members',
-    next: 'repair the members first: etcd-deploy status shows the cause',
+    next: isAnothers
+      ? 'if another tool has set up the members, convert them first: etcd-deploy adopt --convert'
+      : 'repair the members first: etcd-deploy status shows the cause',
   })
 }
 
-/** A defragmentation writes a second copy of the data, and etcd needs room for two more files of its log. */
-export function checkDefrag(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
+/**
+ * A defragmentation writes a second copy of the data, and etcd needs room for two more files of its log. `inUseBytes`: the least that a
+ * compaction may leave.
+ */
+export function checkDefrag(cluster: Cluster, name: NodeName, seen: ObservedState, inUseBytes?: number): Problem[] {
   const on = reached(seen, name)
   const database = databasesOf(seen).find((each) => each.name === name)
   if (on === undefined || database === undefined) return []
@@ -40,7 +46,7 @@ export function checkDefrag(cluster: Cluster, name: NodeName, seen: ObservedStat
     })
   const { data } = clusterOn(cluster, name).paths
   const freeBytes = 1024 * (on.space.get(data)?.freeKiB ?? Infinity)
-  const neededBytes = (database.inUseBytes ?? database.sizeBytes) + 128 * 2 ** 20
+  const neededBytes = (inUseBytes ?? database.inUseBytes ?? database.sizeBytes) + 128 * 2 ** 20
   if (freeBytes >= neededBytes) return []
   return refusalOn(name, {
     message: `a defragmentation needs ${bytesText(neededBytes)} of free disk space for a second copy of the data`,
@@ -50,13 +56,27 @@ export function checkDefrag(cluster: Cluster, name: NodeName, seen: ObservedStat
   })
 }
 
-export function leftOutProblems({ nodes }: Cluster, databases: readonly Database[]): Problem[] {
+/** `wasFull`: the files of these members may be at the quota, or reach it when they repeat the writes that they have missed. */
+export function leftOutProblems(
+  { nodes }: Cluster,
+  databases: readonly Pick<Database, 'name'>[],
+  { wasFull } = { wasFull: false },
+): Problem[] {
+  const message = 'the member is not healthy, so its database was left out'
   return nodes
     .filter(({ name }) => databases.every((each) => each.name !== name))
     .map(({ name }) =>
-      warningOn(name, {
-        message: 'the member is not healthy, so its database was left out',
-        next: 'find the cause with etcd-deploy status, then run the same command again',
-      }),
+      warningOn(
+        name,
+        wasFull
+          ? {
+              message: `${message}; if it starts by itself, as after a boot, it can raise the alarm NOSPACE for the whole cluster`,
+              next: [
+                'once its host answers, run the same command again',
+                `or, if it stays away for long: etcd-deploy member remove ${name}`,
+              ],
+            }
+          : { message, next: 'find the cause with etcd-deploy status, then run the same command again' },
+      ),
     )
 }

@@ -1,7 +1,9 @@
-# Deletes old revisions, and waits until this host's member has done so. Arguments: those of use-member.sh, then the revision.
+# Deletes old revisions, and waits until this host's member has done so. Arguments: those of use-member.sh, the revision, and the file that
+# shows later which members have missed this compaction (or empty).
 . ../../observe/use-member.sh
 
 point_to_member
+[ -z "$2" ] || touch "$2" || :
 # Only the first request of all hosts compacts. A member rejects the others, but not before it has finished its own part.
 compact() {
   # A request times out while the member deletes large values, or during an election.

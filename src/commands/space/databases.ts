@@ -1,4 +1,4 @@
-import { nearlyFull, quotaOf } from '../../etcd/quota.ts'
+import { isAtQuota, nearlyFull, notableBytes, quotaOf } from '../../etcd/quota.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
@@ -14,6 +14,8 @@ export interface Database {
   inUseBytes: number | undefined
   /** Infinite if the quota is switched off. */
   quotaBytes: number
+  /** Absent with etcd's default. */
+  maxRequestBytes?: number
 }
 
 /** The databases of all members that answer, the leader's last. */
@@ -24,13 +26,21 @@ export function databasesOf(seen: ObservedState): Database[] {
       if (etcd?.status === undefined) return []
       const { version, dbSizeBytes, dbSizeInUseBytes } = etcd.status
       const quotaBytes = quotaOf(process?.environment['ETCD_QUOTA_BACKEND_BYTES']) ?? Infinity
-      return [{ name, version, sizeBytes: dbSizeBytes, inUseBytes: dbSizeInUseBytes, quotaBytes }]
+      const maxRequestBytes = Number(process?.environment['ETCD_MAX_REQUEST_BYTES'])
+      const sizes = { sizeBytes: dbSizeBytes, inUseBytes: dbSizeInUseBytes, quotaBytes }
+      return [{ name, version, ...sizes, ...(maxRequestBytes > 0 && { maxRequestBytes }) }]
     })
 }
 
-/** A member that is not healthy may have missed the compaction, and would not return from a restart. */
+/** A member that is not healthy may have missed the compaction, and would not return from a restart. A learner is never healthy. */
 export function healthyDatabases(seen: ObservedState): Database[] {
-  return databasesOf(seen).filter(({ name }) => isHealthy(reached(seen, name)))
+  return databasesOf(seen).filter(({ name }) => isHealthy(reached(seen, name)) || isLearner(seen, name))
+}
+
+/** The member is a learner that follows a leader. Its file raises the alarm like any other. */
+export function isLearner(seen: ObservedState, name: NodeName): boolean {
+  const status = reached(seen, name)?.etcd?.status
+  return status?.isLearner === true && status.leader !== undefined
 }
 
 export function isOutOfSpace(seen: ObservedState): boolean {
@@ -39,7 +49,16 @@ export function isOutOfSpace(seen: ObservedState): boolean {
 
 /** So little of the quota is left that the alarm would soon return. */
 export function isFull(database: Database): boolean {
-  return database.quotaBytes - database.sizeBytes < notableBytes(database)
+  return isAtQuota(database.sizeBytes, database.quotaBytes)
+}
+
+/**
+ * A few small writes could raise the alarm again. Each write copies a whole page of the file, which can hold four values of the largest size,
+ * and the old copies stay in use for two more commits.
+ */
+export function isTight(database: Database): boolean {
+  const { sizeBytes, quotaBytes, maxRequestBytes = 1.5 * 2 ** 20 } = database
+  return isFull(database) || quotaBytes - sizeBytes < Math.min(12 * maxRequestBytes, quotaBytes / 2)
 }
 
 /** Whether a defragmentation gains enough to take the member out of service. etcd also reuses free space without one. */
@@ -52,10 +71,6 @@ export function defragPays(database: Database): boolean {
 export function hasMuchFree(database: Database): boolean {
   const { sizeBytes, inUseBytes = sizeBytes, quotaBytes } = database
   const freeBytes = sizeBytes - inUseBytes
-  if (sizeBytes >= nearlyFull * quotaBytes) return freeBytes >= notableBytes(database) / 2
-  return freeBytes >= Math.max(notableBytes(database), sizeBytes / 5)
-}
-
-function notableBytes({ quotaBytes }: Database): number {
-  return Math.min(100 * 2 ** 20, quotaBytes / 10)
+  if (sizeBytes >= nearlyFull * quotaBytes) return freeBytes >= notableBytes(quotaBytes) / 2
+  return freeBytes >= Math.max(notableBytes(quotaBytes), sizeBytes / 5)
 }

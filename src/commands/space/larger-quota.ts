@@ -8,7 +8,7 @@ import { confirmedOr } from '../../session/confirm.ts'
 import { changeInventoryFile } from '../../session/inventory/edit.ts'
 import type { Session } from '../../session/session.ts'
 import { bytesText } from '../../ui/units.ts'
-import { isFull, type Database } from './databases.ts'
+import { isFull, isTight, type Database } from './databases.ts'
 
 /** Offers a quota with room for the `full` databases. Returns the cluster of the edited inventory, or throws the other ways out. */
 export async function offerLargerQuota(session: Session, full: readonly Database[]): Promise<Cluster> {
@@ -16,7 +16,8 @@ export async function offerLargerQuota(session: Session, full: readonly Database
   const hasRoom = ({ nodes }: Cluster): boolean =>
     full.every((database) => {
       const wanted = nodes.find(({ name }) => name === database.name)?.settings[setting]
-      return !isFull({ ...database, quotaBytes: quotaOf(wanted) ?? 0 })
+      const quotaBytes = quotaOf(wanted) ?? 0
+      return quotaBytes > database.quotaBytes && !isFull({ ...database, quotaBytes })
     })
   const larger = largerQuota(full)
   const facts = {
@@ -38,12 +39,12 @@ export async function offerLargerQuota(session: Session, full: readonly Database
       refusal(`to ${action}: etcd-deploy space --reclaim --yes`),
     )
   if (hasRoom(cluster)) {
-    await confirm('run up, which applies the larger quota of the inventory')
+    await confirm('restart the members with the larger quota of the inventory')
     return cluster
   }
   const byHand = `set ${setting} in the settings of the inventory to ${larger ?? 'more than the 8GiB that etcd recommends'}`
   if (larger !== undefined) {
-    await confirm(`raise the quota to ${larger} in the inventory and run up`)
+    await confirm(`raise the quota to ${larger} in the inventory and restart the members`)
     // The user has just agreed to this edit.
     const agreed = { ...session, ask: { ...ask, confirm: () => Promise.resolve(true) } }
     const edit = (source: string): Edited => withQuota(source, full, larger)
@@ -59,7 +60,7 @@ export function largerQuota(full: readonly Database[]): string | undefined {
   while (mebibytes < 8192) {
     mebibytes = Math.min(8192, 2 * mebibytes)
     const quotaBytes = mebibytes * 2 ** 20
-    if (!full.some((database) => isFull({ ...database, quotaBytes })))
+    if (!full.some((database) => isTight({ ...database, quotaBytes })))
       return mebibytes % 1024 === 0 ? `${mebibytes / 1024}GiB` : `${mebibytes}MiB`
   }
   return undefined

@@ -1,28 +1,36 @@
-import type { EtcdStage } from '../../desired/state.ts'
 import type { Emit } from '../../engine/events.ts'
 import { operationNames } from '../../engine/operation-names.ts'
 import { refuse } from '../../engine/refuse.ts'
-import { converge } from '../../engine/run.ts'
 import { DeployError, exitCode, type ExitCode } from '../../errors.ts'
 import { nearlyFull } from '../../etcd/quota.ts'
 import { retentionAdvice, seeCompactor, type Compactor } from '../../observe/compactor.ts'
-import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { isStopped } from '../../observe/stored-database.ts'
 import { checkUnfinished, recordedOperation } from '../../preflight/operation/unfinished.ts'
 import type { ClusterChange } from '../../session/cluster-change.ts'
-import { notConfirmed } from '../../session/confirm.ts'
-import { openProvider } from '../../session/etcd-provider.ts'
+import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
 import type { ChangeOptions } from '../../session/options.ts'
-import { runStages } from '../../session/run-stages.ts'
-import { contextOf, withSession, type Session } from '../../session/session.ts'
-import { withPlaybook } from '../../session/with-playbook.ts'
+import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
+import { catchUpName } from '../../steps/catch-up.ts'
 import { bytesText } from '../../ui/units.ts'
 import { checkDefrag, checkHasQuorum, checkNotCorrupt, leftOutProblems } from './checks.ts'
-import { healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
+import { defragPays, healthyDatabases, isFull, isOutOfSpace, isTight, type Database } from './databases.ts'
 import { stillFragmented } from './defrag-plan.ts'
+import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
+import { onRunning, onStopped, type Reclaiming } from './run.ts'
 import { seeSettled } from './settle.ts'
-import { awaitStarting, compact, defragment, defragsIn, disarm, type Finished } from './steps.ts'
+import {
+  awaitStarting,
+  compact,
+  defragment,
+  defragsIn,
+  disarm,
+  needsShrinking,
+  shrinkStopped,
+  type Finished,
+} from './steps.ts'
 
 /** Compacts, defragments and clears the alarm NOSPACE. It needs no operation record, as the members show what is left to do. */
 export function reclaim(options: ChangeOptions): Promise<ExitCode> {
@@ -35,11 +43,16 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     }
     const session = { ...withoutNewNodes(whole, before), emit }
     const { cluster } = session
-    const change = await besideOperation(session, before)
+    const run = { session, options, before, change: await besideOperation(session, before) }
     refuse(session, [...checkNotCorrupt(before), ...checkHasQuorum(cluster, before)])
     const compactor = await seeCompactor(session, before)
-    const revision = await askToCompact(session, before, compactor)
-    let seen = await run(session, options, change, {
+    // A full cluster is always compacted: kube-apiserver must write a key first, and etcd would wait until its retention has passed.
+    const compacts = isOutOfSpace(before) || (compactor !== 'etcd' && compactor !== 'kube-apiserver')
+    await checkBeforeCompaction(run, compacts)
+    if (!compacts)
+      emit({ type: 'note', message: `${compactor} compacts the history by itself, so this command keeps it` })
+    const revision = compacts ? await askToCompact(session, before) : undefined
+    let seen = await onRunning(run, {
       'old revisions are deleted': revision === undefined ? [] : [awaitStarting, compact(revision, finished)],
       'members are defragmented': [awaitStarting, defragment(cluster, finished)],
     })
@@ -48,11 +61,26 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
         session.restarted.delete(name)
     // A larger quota is no answer to free space, but the writes must not wait for a member that has room.
     failIfFragmented(healthyDatabases(seen).filter(isFull), finished)
-    if (isOutOfSpace(seen)) seen = await clearAlarm(session, options, change, seen)
+    if (isOutOfSpace(seen)) seen = await clearAlarm(run, seen)
+    const large = cluster.nodes.map(({ name }) => name).filter((name) => needsShrinking(cluster, name, seen))
+    seen = (await onStopped(run, large, { 'stopped members are defragmented': [shrinkStopped(finished)] })) ?? seen
     failIfFragmented(healthyDatabases(seen), finished)
-    report(session, { before, seen, compactor })
+    report(session, { before, seen, compactor, finished })
     return exitCode.done
   })
+}
+
+/** A compaction cannot be undone, and only it shows how much a member gains. So this checks all members that may gain enough. */
+async function checkBeforeCompaction({ session, options, before }: Reclaiming, compacts: boolean): Promise<void> {
+  const inUseBytes = compacts ? 0 : undefined
+  const names = healthyDatabases(before)
+    .filter((database) => defragPays({ ...database, inUseBytes: inUseBytes ?? database.inUseBytes }))
+    .map(({ name }) => name)
+  refuse(
+    session,
+    names.flatMap((name) => checkDefrag(session.cluster, name, before, inUseBytes)),
+  )
+  await confirmQuorumImpact(session, options, { names, why: 'to defragment it' }, before)
 }
 
 /** These operations may be paused for long, or cannot be finished while an alarm is active. Restarts do not disturb them. */
@@ -64,16 +92,7 @@ async function besideOperation(session: Session, seen: ObservedState): Promise<C
   return { ...known?.running, operation, may: 'restart', isCertain: true, withoutUnreachable: true }
 }
 
-/** A full cluster is always compacted: kube-apiserver must write a key first, and etcd would wait until its retention has passed. */
-async function askToCompact(
-  { emit, ask }: Session,
-  seen: ObservedState,
-  compactor: Compactor,
-): Promise<bigint | undefined> {
-  if ((compactor === 'etcd' || compactor === 'kube-apiserver') && !isOutOfSpace(seen)) {
-    emit({ type: 'note', message: `${compactor} compacts the history by itself, so this command keeps it` })
-    return undefined
-  }
+async function askToCompact({ emit, ask }: Session, seen: ObservedState): Promise<bigint> {
   const revisions = reachedHosts(seen).flatMap(([, { etcd }]) => etcd?.status?.revision ?? [])
   const revision = revisions.reduce((highest, each) => (each > highest ? each : highest), 1n)
   const message = `the compaction deletes old values of keys before revision ${revision}; slow watchers must then read everything again`
@@ -81,24 +100,6 @@ async function askToCompact(
   if (!(await ask.confirm('Delete the old values of all keys? Slow watchers must read everything again.', '--yes')))
     throw notConfirmed()
   return revision
-}
-
-async function run(
-  session: Session,
-  options: ChangeOptions,
-  change: ClusterChange,
-  stepsByStage: Record<string, EtcdStage['steps']>,
-): Promise<ObservedState> {
-  const { cluster } = session
-  // No stage counts as reached in advance: whether it has work shows only after the stage before it.
-  const stages = Object.entries(stepsByStage).flatMap(([name, steps]) =>
-    steps.length === 0 ? [] : [{ name, steps, reached: () => false }],
-  )
-  const provider = await openProvider(session, change)
-  withPlaybook(provider, { stages, check: (_, seen) => checkNotCorrupt(seen) }, cluster)
-  const { guard } = provider
-  provider.guard = (next, want, seen) => checkDefrag(cluster, next.host, seen)[0] ?? guard(next, want, seen)
-  return (await converge(stages, provider, contextOf(session, options))).seen
 }
 
 function failIfFragmented(databases: readonly Database[], finished: Finished): void {
@@ -112,21 +113,15 @@ function failIfFragmented(databases: readonly Database[], finished: Finished): v
   })
 }
 
-async function clearAlarm(
-  session: Session,
-  options: ChangeOptions,
-  change: ClusterChange,
-  seen: ObservedState,
-): Promise<ObservedState> {
-  const full = healthyDatabases(seen).filter(isFull)
-  let { cluster } = session
-  if (full.length > 0) {
-    const edited = await (await import('./larger-quota.ts')).offerLargerQuota(session, full)
-    cluster = { ...edited, nodes: edited.nodes.filter(({ name }) => session.connections.has(name)) }
-    const { default: up } = await import('../../../playbooks/up.ts')
-    await runStages({ ...session, cluster }, up.stages, options, { may: 'change' })
+async function clearAlarm(run: Reclaiming, seen: ObservedState): Promise<ObservedState> {
+  const cluster = await withLargerQuota(run.session, healthyDatabases(seen).filter(isTight))
+  const now = cluster === undefined ? run : { ...run, session: { ...run.session, cluster } }
+  if (cluster !== undefined) {
+    await onRunning(now, { 'members have the larger quota': [awaitStarting, raiseQuota] })
+    const stopped = reachedHosts(seen).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
+    await onStopped(now, stopped, { 'stopped members have the larger quota': [raiseQuotaOfStopped] })
   }
-  const after = await run({ ...session, cluster }, options, change, { 'the alarm is cleared': [disarm] })
+  const after = await onRunning(now, { 'the alarm is cleared': [disarm] })
   if (!isOutOfSpace(after)) return after
   throw new DeployError({
     message: 'the alarm NOSPACE is still active, or clients have filled the quota again',
@@ -135,9 +130,26 @@ async function clearAlarm(
   })
 }
 
+/** Returns undefined if the quota stays as it is. As long as some room is left, the writes do not depend on a larger one. */
+async function withLargerQuota(session: Session, tight: readonly Database[]): Promise<Session['cluster'] | undefined> {
+  if (tight.length === 0) return undefined
+  try {
+    const edited = await (await import('./larger-quota.ts')).offerLargerQuota(session, tight)
+    return { ...edited, nodes: edited.nodes.filter(({ name }) => session.connections.has(name)) }
+  } catch (error) {
+    if (tight.some(isFull) || !(error instanceof DeployError) || error.exitCode !== exitCode.refused) throw error
+    return undefined
+  }
+}
+
 function report(
   session: Session,
-  { before, seen, compactor }: { before: ObservedState; seen: ObservedState; compactor: Compactor },
+  {
+    before,
+    seen,
+    compactor,
+    finished,
+  }: { before: ObservedState; seen: ObservedState; compactor: Compactor; finished: Finished },
 ): void {
   const { cluster, emit } = session
   const databases = healthyDatabases(seen).toSorted((a, b) => a.name.localeCompare(b.name))
@@ -146,12 +158,20 @@ function report(
     const result = was > sizeBytes ? `was ${bytesText(was)}` : 'too little of it is free to gain space'
     emit({ type: 'note', message: `${name}: the database has ${bytesText(sizeBytes)} (${result})` })
   }
+  const stopped = finished.flatMap(({ host, what }) => (what === catchUpName ? [{ name: host }] : []))
+  for (const { name } of stopped) {
+    const size = bytesText(reached(seen, name)?.storedBytes ?? 0)
+    emit({ type: 'note', message: `${name}: the database has ${size}, and the member stays stopped` })
+  }
   if (isOutOfSpace(before)) emit({ type: 'note', message: 'the cluster accepts writes again' })
-  refuse(session, leftOutProblems(cluster, databases))
-  if (databases.some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes))
+  refuse(session, leftOutProblems(cluster, [...databases, ...stopped], { wasFull: isOutOfSpace(before) }))
+  const isNearlyFull = databases.some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
+  if (isNearlyFull || databases.some(isTight))
     emit({
       type: 'warning',
-      message: 'the data still takes more than 80 % of the quota',
+      message: isNearlyFull
+        ? 'the data still takes more than 80 % of the quota'
+        : 'so little of the quota is left that a few writes beside large values can fill it',
       next: ['set a larger quota-backend-bytes in the inventory, or find keys to delete: etcd-deploy space --keys'],
     })
   if (compactor === 'none') emit({ type: 'warning', message: 'the history will grow again', next: [retentionAdvice] })

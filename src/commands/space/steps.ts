@@ -2,17 +2,21 @@ import { withoutAlarms } from '../../observe/active-alarms.ts'
 import type { EtcdChange, EtcdStep } from '../../desired/state.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { atLeast } from '../../etcd/versions.ts'
-import type { Cluster, Node } from '../../inventory/model.ts'
+import { failuresSurvived } from '../../etcd/quorum.ts'
+import { nearlyFull } from '../../etcd/quota.ts'
+import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { hasQuorum, isHealthy, isLeader, memberArguments, transfereeFor, voters } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
+import { isStopped, neededBytes, quotaNow, reclaimedMark, wouldRaiseAlarm } from '../../observe/stored-database.ts'
 import { shellFile } from '../../shell-file.ts'
+import { catchUp, catchUpName } from '../../steps/catch-up.ts'
 import { memberFailure, memberState } from '../../steps/scripts/startup-failure.ts'
 import { start } from '../../steps/start.ts'
 import { bytesText } from '../../ui/units.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
-import { healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
+import { hasMuchFree, healthyDatabases, isFull, isLearner, isOutOfSpace, type Database } from './databases.ts'
 import { nextDefrag, type Defrag } from './defrag-plan.ts'
 
 /** The changes that this run has finished. The hosts do not show them: clients may have filled the space again. */
@@ -21,7 +25,7 @@ export type Finished = readonly Pick<EtcdChange, 'host' | 'what'>[]
 /** Waits for members that are starting, as after an interrupted run. A member that the user has stopped stays so. */
 export const awaitStarting: EtcdStep = {
   ...start,
-  next: (want, seen) => start.next(want, seen).filter(({ waits }) => waits === true),
+  next: (want, seen) => start.next(want, seen).filter(({ waits, host }) => waits === true && !isLearner(seen, host)),
 }
 
 export function compact(revision: bigint, finished: Finished): EtcdStep {
@@ -35,7 +39,10 @@ export function compact(revision: bigint, finished: Finished): EtcdStep {
           ...longChange(node),
           what,
           why: `up to revision ${revision}`,
-          script: { text: scripts.compact, args: [...memberAccess(cluster, node), String(revision)] },
+          script: {
+            text: scripts.compact,
+            args: [...memberAccess(cluster, node), String(revision), markFor(cluster, seen)],
+          },
         })),
   }
 }
@@ -46,14 +53,39 @@ export function defragment(cluster: Cluster, finished: Finished): EtcdStep {
     barrier: true,
     probe: busyProbe(cluster),
     next: (_, seen) => {
-      const canSpareVoter = voters(cluster, seen).length > 2
+      const canSpareVoter = failuresSurvived(voters(cluster, seen)) > 0
       const next = nextDefrag(healthyDatabases(seen), defragsIn(finished), { canSpareVoter })
       const node = cluster.nodes.find(({ name }) => name === next?.name)
       if (next === undefined || node === undefined) return []
       const waits = waitsForBusy(cluster, seen)
-      return waits.length > 0 ? waits : [defragChange(cluster, node, next, seen)]
+      return waits.length > 0
+        ? waits
+        : [defragChange(cluster, node, isLearner(seen, node.name) ? { ...next, way: 'stopped' } : next, seen)]
     },
   }
+}
+
+/** Stopped members stay stopped, but must not bring the alarm back when they start. */
+export function shrinkStopped(finished: Finished): EtcdStep {
+  return {
+    name: 'stopped members',
+    next: ({ cluster }, seen) =>
+      cluster.nodes
+        .filter(({ name }) => !finished.some(({ host, what }) => host === name && what === catchUpName))
+        .filter(({ name }) => needsShrinking(cluster, name, seen))
+        .map((node) => catchUp(cluster, node, seen, 'it has missed the compaction')),
+  }
+}
+
+export function needsShrinking(cluster: Cluster, name: NodeName, seen: ObservedState): boolean {
+  const on = reached(seen, name)
+  if (on === undefined || !isStopped(on)) return false
+  const sizes = {
+    sizeBytes: on.storedBytes ?? 0,
+    inUseBytes: neededBytes(seen),
+    quotaBytes: quotaNow(cluster, on) ?? Infinity,
+  }
+  return wouldRaiseAlarm(cluster, name, seen) || hasMuchFree({ name, version: cluster.version, ...sizes })
 }
 
 export const disarm: EtcdStep = {
@@ -85,7 +117,10 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, s
     what: defragNames[way],
     why: `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`,
     takesDown: name,
-    script: { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
+    script: {
+      text: (isLearner(seen, name) ? 'consistency=--consistency=s\n' : '') + scripts[way],
+      args: [transferee, ...offline, ...memberArguments(cluster, node)],
+    },
     stateOf: memberState,
     explain: memberFailure(cluster, node, defragNames[way], hasQuorum(cluster, seen)),
   }
@@ -108,6 +143,12 @@ const defragNames = { stopped: 'stop and defragment the member', serving: 'defra
 /** The sizes after these changes cannot be predicted. */
 function longChange({ name, timeouts }: Node): Pick<EtcdChange, 'host' | 'timeoutMs' | 'predict'> {
   return { host: name, timeoutMs: 3_600_000 + 2 * timeouts.startMs, predict: (seen) => seen }
+}
+
+/** Empty if a member that repeats the writes up to now stays well below the quota. */
+function markFor(cluster: Cluster, seen: ObservedState): string {
+  const isLarge = healthyDatabases(seen).some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
+  return isLarge || isOutOfSpace(seen) ? reclaimedMark(cluster) : ''
 }
 
 function healthyNodes({ nodes }: Cluster, seen: ObservedState): Node[] {

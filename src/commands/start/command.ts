@@ -1,6 +1,7 @@
 import { DeployError, exitCode, type ExitCode } from '../../errors.ts'
 import { refuse } from '../../engine/refuse.ts'
-import { isHealthy } from '../../observe/members.ts'
+import { activeAlarms } from '../../observe/active-alarms.ts'
+import { hasQuorum, isHealthy } from '../../observe/members.ts'
 import { missingUnits } from '../../preflight/missing-unit.ts'
 import { checkStartQuorum } from '../../preflight/quorum/start.ts'
 import { seeHosts } from '../../observe/hosts.ts'
@@ -8,6 +9,7 @@ import { reached, type ObservedState } from '../../observe/state.ts'
 import { recordedOperation, checkUnfinished } from '../../preflight/operation/unfinished.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
 import type { ChangeOptions } from '../../session/options.ts'
+import { tellAlarms } from '../../session/print-cluster.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { reachedAmid } from '../../session/operation/record.ts'
@@ -45,6 +47,8 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
         host: unhealthy,
         next: ['see the cause with: etcd-deploy status', `then restart it: etcd-deploy restart --on ${unhealthy}`],
       })
+    if (hasQuorum(cluster, seen)) failOnNewAlarm(seen, after)
+    tellAlarms(session, after)
     if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
     refuse(session, notStartable)
     if (absent.length === 0) return exitCode.done
@@ -67,4 +71,15 @@ export function startTargets(
   // Without etcd on any host, there is probably no cluster yet, which the run reports
   if (on === undefined && notInstalled.length === asked.length) return { targets: new Set(asked), notInstalled: [] }
   return { targets: new Set(asked.filter((name) => !notInstalled.includes(name))), notInstalled }
+}
+
+function failOnNewAlarm(before: ObservedState, after: ObservedState): void {
+  const [alarm] = activeAlarms(after)
+  if (alarm === undefined || activeAlarms(before).length > 0) return
+  throw new DeployError({
+    message: `the members run, but etcd has raised the alarm ${alarm.kind}, so the cluster rejects writes`,
+    tried: 'read the alarms after the start',
+    next:
+      alarm.kind === 'NOSPACE' ? 'etcd-deploy space --reclaim' : 'see the steps to clear it with: etcd-deploy status',
+  })
 }

@@ -3,8 +3,8 @@ import { parseEndpointStatus, parseMemberList } from '../../etcd/etcdctl-output.
 import type { EtcdSeen } from '../state.ts'
 
 export function readEtcd(output: ProbeOutput | undefined): EtcdSeen | undefined {
-  // The keys of the v2 API are also read on the host of a stopped member.
-  if (output === undefined || output.stdout.replaceAll(/^v2 .*/gm, '').trim() === '') return undefined
+  // These lines are about the files of the member, which are also read while it is stopped.
+  if (output === undefined || output.stdout.replaceAll(/^(?:v2|stored) .*/gm, '').trim() === '') return undefined
   const answer = (name: string): { text: string; code: number } => {
     const lines = output.stdout.split('\n').filter((line) => line.startsWith(`${name} `))
     const texts = lines.map((line) => line.slice(name.length + 1))

@@ -12,6 +12,7 @@ import { readRecovery } from '../probe/redirects.ts'
 import { readUpgrade } from '../probe/upgrade.ts'
 import { readAdded, readProcess, readUnit } from './service.ts'
 import { withoutGiven } from '../service-environment.ts'
+import { readStoredBytes } from '../stored-database.ts'
 import { readV2Keys } from '../v2-keys.ts'
 import type { HostSeen, OtherEtcd } from '../state.ts'
 
@@ -101,6 +102,7 @@ export function readHost(cluster: Cluster, reading: HostReading): HostSeen {
     formed: files.has(at.formed) ? readFormed(files.get(at.formed)?.text ?? '') : undefined,
     operation: files.has(at.operation) ? readOperation(files.get(at.operation)?.text ?? '') : undefined,
     etcd: readEtcd(reading.outputs['etcd']),
+    storedBytes: readStoredBytes(reading.outputs['etcd']?.stdout ?? ''),
     v2: readV2Keys(reading.outputs['etcd']?.stdout ?? ''),
     recovery: readRecovery(reading.outputs['recovery']),
     upgrade: readUpgrade(reading.outputs['upgrade']),

@@ -1,17 +1,25 @@
 # Each line begins with the name of its answer, because the answers arrive in any order. Arguments: those of use-member.sh, the ports of
-# the peers, then the directories of the data and of the log if the release has the v2 API.
+# the peers, the data directory, then the directory of the log if the release has the v2 API.
 
 . ../use-member.sh
 . ./v2-keys.sh
 
-v2_data=${2:-} v2_wal=${3:-}
+data=$2 v2_wal=${3:-}
 tell_v2() { sed -n "s|^/|v2 $1 /|p" | head -n 4; }
-ask_v2_data() { [ -z "$v2_data" ] || stored_v2_keys "$v2_data" "$v2_wal" "$pid" | tell_v2 stored; }
+ask_v2_data() { [ -z "$v2_wal" ] || stored_v2_keys "$data" "$v2_wal" "$pid" | tell_v2 stored; }
 ask_v2() {
   if keys=$(served_v2_keys "$etcdctl"); then echo 'v2 served'; printf '%s\n' "$keys" | tell_v2 served; else ask_v2_data; fi
 }
+# The file is larger than the size that counts for the quota: its first two pages have the size of a page and the number of pages in use.
+ask_stored() {
+  db=$data/member/snap/db
+  [ -s "$db" ] && page=$(od -An -tu4 -j24 -N4 "$db" 2>/dev/null) || return 0
+  pages=$({ od -An -tu8 -j56 -N8 "$db"; od -An -tu8 -j$((page + 56)) -N8 "$db"; } 2>/dev/null | sort -n | tail -n 1)
+  # A damaged file may have any number there.
+  case $pages in *[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]* | '') ;; *) echo "stored $((page * pages))" ;; esac
+}
 read_unit
-case $active in active | activating | reloading) ;; *) ask_v2_data; exit 0 ;; esac
+case $active in active | activating | reloading) ;; *) ask_stored; ask_v2_data; exit 0 ;; esac
 [ -x "$etcdctl" ] || { ask_v2_data; exit 0; }
 point_to_member
 # These answers are small. Without garbage collection and further threads, etcdctl needs a quarter less CPU time.
@@ -41,5 +49,5 @@ ask_status() {
 }
 ask members member list -w json &
 ask_status &
-[ -z "$v2_data" ] || ask_v2 &
+[ -z "$v2_wal" ] || ask_v2 &
 wait

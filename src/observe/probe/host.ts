@@ -4,6 +4,7 @@ import type { Probe } from '../../engine/playbook.ts'
 import { backupFilesOf, enabledBy, layoutOf, possibleWrappers } from '../../etcd/layout.ts'
 import { listenersOf } from '../../etcd/listeners.ts'
 import { atLeast } from '../../etcd/versions.ts'
+import { databaseFile, reclaimedMark } from '../stored-database.ts'
 import { logDirOf } from '../v2-keys.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
@@ -71,6 +72,8 @@ export function hostProbe(cluster: Cluster, node: Node, before?: HostSeen): Prob
     `${data}/member`,
     `${data}/member/snap`,
     `${data}/member/wal`,
+    databaseFile(clusterOn(cluster, node)),
+    reclaimedMark(cluster),
   ]
   const { user, group, adminGroup, name } = cluster.service
   const args = [name, user, group, adminGroup, data, wal, config]
@@ -118,8 +121,8 @@ function settled({ kernel, machine, systemd, hostNames, added, sudoPath = [] }: 
 export function etcdProbe(cluster: Cluster, node: Node): Probe {
   const ports = cluster.nodes.filter(({ name }) => name !== node.name).map(({ peer }) => portInHex(peer.port))
   const own = clusterOn(cluster, node)
-  const v2 = atLeast(cluster.version, '3.6') ? [] : [own.paths.data, logDirOf(own)]
-  const args = [...memberAccess(cluster, node), [...new Set(ports)].join('|'), ...v2]
+  const v2 = atLeast(cluster.version, '3.6') ? [] : [logDirOf(own)]
+  const args = [...memberAccess(cluster, node), [...new Set(ports)].join('|'), own.paths.data, ...v2]
   return { name: 'etcd', script: { text: etcdScript, args } }
 }
 

@@ -18,7 +18,9 @@ export function guard(
   if (corrupt !== undefined) return corrupt
   const verdict = mayTakeDown(name, voters(cluster, seen), learners(cluster, seen))
   if (verdict.kind !== 'refused') return undefined
-  const { message, next } = words[verdict.because](name)
+  const isFull = activeAlarms(seen).some(({ kind }) => kind === 'NOSPACE')
+  const because = isFull && verdict.because === 'quorum-would-be-lost' ? 'writes-have-stopped' : verdict.because
+  const { message, next } = words[because](name)
   const isSilent = verdict.because === 'not-known' && reachedHosts(seen).every(([, on]) => !isHealthy(on))
   const problem = errorOn(change.host, {
     message,
@@ -27,7 +29,7 @@ export function guard(
     next: isSilent ? allTogether : next,
     exitCode: exitCode.refused,
   })
-  return verdict.because === 'quorum-would-be-lost' ? problem : { ...problem, allowedBy: '--allow-downtime' }
+  return because === 'quorum-would-be-lost' ? problem : { ...problem, allowedBy: '--allow-downtime' }
 }
 
 /** While the members' data differs, each healthy member may have the right data. */
@@ -69,9 +71,17 @@ const allTogether = [
   'if only a restart helps, restart all members together: etcd-deploy stop, then etcd-deploy up',
 ]
 
-type Because = Extract<Verdict, { kind: 'refused' }>['because']
+type Because = Extract<Verdict, { kind: 'refused' }>['because'] | 'writes-have-stopped'
 
-const words: Record<Because, (name: string) => { message: string; next: string }> = {
+const words: Record<Because, (name: string) => { message: string; next: string | string[] }> = {
+  // Waiting for the missing members would keep the writes down for longer than the repair does.
+  'writes-have-stopped': (name) => ({
+    message: `${name} is needed for quorum: the alarm NOSPACE already stops the writes, and reads would stop too until it is healthy again`,
+    next: [
+      'allow the interruption with --allow-downtime',
+      'or repair the members that are down first: etcd-deploy status lists them',
+    ],
+  }),
   'none-to-spare': (name) => ({
     message: `${name} is needed for quorum: writes would stop until it is healthy again`,
     next: 'allow the interruption with --allow-downtime',

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { checkDefrag, checkNotCorrupt } from '../../../../src/commands/space/checks.ts'
-import { defragPays, type Database } from '../../../../src/commands/space/databases.ts'
+import { defragPays, isTight, type Database } from '../../../../src/commands/space/databases.ts'
 import { isSafeWhileServing, nextDefrag, type Defrag } from '../../../../src/commands/space/defrag-plan.ts'
 import { largerQuota, withQuota } from '../../../../src/commands/space/larger-quota.ts'
 import { defragment } from '../../../../src/commands/space/steps.ts'
@@ -106,4 +106,14 @@ test('the quota is raised where each node gets it from', () => {
   expect(withQuota(source, [{ name: 'b' }], '4GiB')).toMatchObject({
     text: source.replace(/ }$/, ", settings: { 'quota-backend-bytes': '4GiB' } }"),
   })
+})
+
+test.each([
+  [28, 32, true],
+  [28, 64, false],
+  [3, 16, false],
+  [1900, 2048, false],
+  [2000, 2048, true],
+])('%d MiB leave too little of a quota of %d MiB: %s', (size, quota, is) => {
+  expect(isTight(database(size, size, { quota }))).toBe(is)
 })

@@ -1,0 +1,60 @@
+import type { DesiredState, EtcdChange } from '../desired/state.ts'
+import { layoutOf } from '../etcd/layout.ts'
+import { quorumOf } from '../etcd/quorum.ts'
+import type { Cluster, Node, NodeName } from '../inventory/model.ts'
+import { clusterOn } from '../inventory/paths/cluster-on.ts'
+import { hasQuorum, memberArguments, voters } from '../observe/members.ts'
+import { reached, type ObservedState } from '../observe/state.ts'
+import { databaseFile, wouldRaiseAlarm } from '../observe/stored-database.ts'
+import { shellFile } from '../shell-file.ts'
+import { hostChange, without } from './host-change.ts'
+import { memberState } from './scripts/startup-failure.ts'
+
+/**
+ * The changes that replace the start of a member which would raise the alarm NOSPACE: none while the others still start. Undefined if the
+ * member may start, or must because the quorum needs it.
+ */
+export function insteadOfStart(
+  { cluster, on }: DesiredState,
+  node: Node,
+  seen: ObservedState,
+): EtcdChange[] | undefined {
+  if (!wouldRaiseAlarm(cluster, node.name, seen)) return undefined
+  if (hasQuorum(cluster, seen))
+    return [catchUp(cluster, node, seen, 'with its present file it would raise the alarm NOSPACE')]
+  const willRun = (name: NodeName): boolean =>
+    reached(seen, name) !== undefined && on?.has(name) !== false && !wouldRaiseAlarm(cluster, name, seen)
+  const all = voters(cluster, seen)
+  return all.filter(({ name }) => willRun(name)).length >= quorumOf(all.length) ? [] : undefined
+}
+
+export const catchUpName = 'let the stopped member catch up, and defragment it'
+
+export function catchUp(cluster: Cluster, node: Node, seen: ObservedState, why: string): EtcdChange {
+  const { name: host, timeouts } = node
+  const own = clusterOn(cluster, node)
+  const { paths, service } = own
+  const { etcdutl, etcdctl } = layoutOf(cluster)
+  // During an upgrade, the host may have another release than the inventory.
+  const tool = reached(seen, host)?.files.has(etcdutl) === true ? etcdutl : etcdctl
+  return hostChange(host, {
+    what: catchUpName,
+    why,
+    script: { text: script, args: [tool, paths.data, service.user, service.group, ...memberArguments(cluster, node)] },
+    timeoutMs: 2 * 3_600_000 + 2 * timeouts.startMs,
+    stateOf: memberState,
+    explain: ({ stderr }) => ({
+      host,
+      message: 'the file of the member could not be made smaller, so the member stays stopped',
+      tried: catchUpName,
+      answered: stderr,
+      next: [
+        `fix the cause above, then: etcd-deploy start --on ${host}`,
+        `or give it a copy of the data of the others: etcd-deploy member replace ${host}`,
+      ],
+    }),
+    after: (now) => ({ storedBytes: 0, files: without(now, [databaseFile(own)]) }),
+  })
+}
+
+const script = shellFile(import.meta.url, './scripts/catch-up-and-defrag.sh')
