@@ -1,8 +1,9 @@
 # Writes the times of the backups of one cluster on this host for the textfile collector of node_exporter, if its directory exists.
 
-# shellcheck disable=SC2154 # The settings file sets the variables
-write_metrics() { # directory of one cluster
+# shellcheck disable=SC2154 # The settings file and backup-catalog.sh set the variables
+write_metrics() { # directory of one cluster, which need not exist
   [ "${metrics:-}" ] && [ -d "${metrics%/*}" ] || return 0
+  read_clock
   # The directory may belong to another user, so no existing file or link is opened.
   (umask 022; set -C; metrics_text "$1" >"$metrics.$$" && mv -fT "$metrics.$$" "$metrics") ||
     { echo "cannot write $metrics" >&2; rm -f "$metrics.$$" || :; }
@@ -11,11 +12,14 @@ metrics_text() {
   metric=etcd_deploy_host_backup_timestamp_seconds
   echo "# HELP $metric The time of the newest saved backup on this host, of the newest copied one, and of the last restore test; 0 for never."
   echo "# TYPE $metric gauge"
-  grep -hs '^time=' "$1"/*.info | newest_sample saved
-  grep -ls '^copied=' "$1"/*.info | while read -r info; do grep '^time=' "$info"; done | newest_sample copied
-  grep -hs '^tested=' "$1"/*.info | newest_sample tested
-}
-newest_sample() { # kind
-  newest=$(sort | tail -n 1 | sed 's/.*=//; s/T\(..\).\(..\).\(..\)Z/ \1:\2:\3/')
-  echo "$metric{etcd_cluster=\"$cluster\",member=\"$node\",kind=\"$1\"} $(date -u -d "${newest:-@0}" +%s || echo 0)"
+  times=$(for each in ${1:+$(by_date "$1")}; do
+    read_info "$1/$each"
+    is_good || continue
+    is_future "$i_time" || printf '%s\n' "saved $i_time" "${i_copied:+copied $i_time}"
+    is_future "$i_tested" || echo "tested $i_tested"
+  done)
+  for kind in saved copied tested; do
+    latest=$(printf '%s\n' "$times" | sort | sed -n "s/^$kind \(.*\)T\(..\).\(..\).\(..\)Z/\1 \2:\3:\4/p" | tail -n 1)
+    echo "$metric{etcd_cluster=\"$cluster\",member=\"$node\",kind=\"$kind\"} $(date -u -d "${latest:-@0}" +%s || echo 0)"
+  done
 }

@@ -1,4 +1,5 @@
-import type { Cluster, Node } from '../inventory/model.ts'
+import type { Cluster, HostCluster, Node } from '../inventory/model.ts'
+import { copyPaths } from '../inventory/backup-rules.ts'
 import { shellFile } from '../shell-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { managedHeader } from '../etcd/unit.ts'
@@ -18,26 +19,37 @@ export function restoreTest(cluster: Cluster): string {
 
 const test = shellFile(import.meta.url, './backup-test.sh')
 
+/** The last backup before a large drop of keys stays for so many days. */
+export const holdDays = 14
+
 /** What the script needs to know about this host and the inventory. It is a shell file, in which every text is quoted. */
-export function backupSettings(cluster: Cluster, node: Node): string {
+export function backupSettings(cluster: HostCluster, node: Node): string {
   const { backup, name, nodes } = cluster
   if (backup === undefined) return ''
   const at = layoutOf(cluster)
   // Each host begins with the next member, so that no member serves all backups.
   const place = nodes.findIndex((each) => each.name === node.name)
-  const others = [...nodes.slice(place + 1), ...nodes.slice(0, place)].flatMap(
-    (other) => clientUrls(cluster, other)[0] ?? [],
+  const others = [...nodes.slice(place + 1), ...nodes.slice(0, place)].flatMap((other) =>
+    clientUrls(cluster, other)
+      .slice(0, 1)
+      .map((url) => `${other.name}=${url}`),
   )
+  const { data, wal = '' } = cluster.paths
   const values = {
     cluster: name,
     node: node.name,
     directory: backup.directory,
     metrics: `${backup.metricsDirectory}/${cluster.service.name}-backup.prom`,
+    data,
+    wal,
+    formed: at.formed,
     own: localClientUrl(cluster, node),
     others: others.join(' '),
     keep_last: String(backup.keep.last),
     keep_daily: String(backup.keep.daily),
     keep_weekly: String(backup.keep.weekly),
+    hold_days: String(holdDays),
+    copy_paths: copyPaths(backup.copyWith ?? []).join(' '),
     copies: backup.copyWith === undefined ? '' : 'yes',
     // The script does not need them, but with this line the step notices that one was removed.
     secrets: Object.keys(backup.secrets).join(' '),
@@ -81,36 +93,48 @@ function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`
 }
 
-export function backupService(cluster: Cluster): string {
+export function backupService(cluster: HostCluster): string {
   const at = layoutOf(cluster)
-  return serviceText(cluster, 'backup', `/bin/sh ${at.backupJob} ${at.backupSettings}`)
+  const { everyS = 0, copyWith } = cluster.backup ?? {}
+  const { data, wal } = cluster.paths
+  // `copyWith` may write to any mounted directory. Naming that here would stop the backups whenever its server hangs.
+  const protection =
+    copyWith === undefined
+      ? ['ProtectSystem=strict']
+      : ['ProtectSystem=full', ...[data, wal ?? [], at.stateDir].flat().map((path) => `ReadOnlyPaths=-${path}`)]
+  return serviceText(cluster, 'backup', [
+    `ExecStart=/bin/sh ${at.backupJob} ${at.backupSettings}`,
+    '# A copy that hangs must not prevent the next backups.',
+    `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS))}s`,
+    ...protection,
+  ])
 }
 
 export function testService(cluster: Cluster): string {
   const at = layoutOf(cluster)
-  // The member needs the memory of the host more than this test.
-  return serviceText(
-    cluster,
-    'test of a backup',
-    `/bin/sh ${at.backupTest} ${at.backupSettings} ''`,
-    'MemoryMax=50%\nOOMScoreAdjust=1000\n',
-  )
+  return serviceText(cluster, 'test of a backup', [
+    `ExecStart=/bin/sh ${at.backupTest} ${at.backupSettings} ''`,
+    'TimeoutStartSec=86400s',
+    '# The member needs the memory of the host more than this test.',
+    'MemoryMax=50%',
+    'OOMScoreAdjust=1000',
+    'ProtectSystem=strict',
+  ])
 }
 
-function serviceText(cluster: Cluster, what: string, start: string, limits = ''): string {
+/** The unit is not ordered after the member, whose start does not end without a quorum. */
+function serviceText(cluster: Cluster, what: string, own: readonly string[]): string {
   const { backup, name, service } = cluster
   return `${managedHeader(cluster)}
 [Unit]
 Description=${what} of etcd cluster ${name}
-After=network-online.target ${service.name}.service
+After=network-online.target
 RequiresMountsFor=${backup?.directory ?? ''}
 
 [Service]
 Type=oneshot
-ExecStart=${start}
-# A copy that hangs must not prevent the next backups.
-TimeoutStartSec=${Math.min(86_400, Math.max(3600, backup?.everyS ?? 0))}s
-${limits}UMask=0077
+${own.join('\n')}
+UMask=0077
 # Programs of copyWith may need a home and a cache.
 CacheDirectory=${service.name}-backup
 CacheDirectoryMode=0700
@@ -119,7 +143,6 @@ Environment=HOME=${layoutOf(cluster).backupCache}
 NoNewPrivileges=yes
 # Root without most of its rights can still read the keys of the member and write backups.
 CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_CHOWN CAP_FOWNER
-ProtectSystem=strict
 ReadWritePaths=${backup?.directory ?? ''}
 ReadWritePaths=-${backup?.metricsDirectory ?? ''}
 ProtectHome=yes
@@ -150,7 +173,7 @@ export function testTimer(cluster: Cluster, node: Node): string {
 
 /**
  * The hosts take turns, so that they do not all read a member at once. The first run comes soon, because the time begins again with each boot and
- * each change of the settings. `OnBootSec` would start it on all hosts at once when `up` installs the timers.
+ * each change of the settings. For the time until the next boot, see install-backup-timers.sh.
  */
 function timerText(
   cluster: Cluster,
@@ -165,7 +188,7 @@ function timerText(
 Description=timer for the ${what} of etcd cluster ${name}
 
 [Timer]
-OnActiveSec=${firstS + place * apartS}s
+OnStartupSec=${firstS + place * apartS}s
 OnUnitActiveSec=${everyS}s
 AccuracySec=30s
 

@@ -119,7 +119,7 @@ const deletedBytes = 18
 const mostBuckets = 1000
 const longestName = 255
 
-function bucketsOf(database: Database): { name: string; bucket: ReturnType<Database['root']> }[] {
+export function bucketsOf(database: Database): { name: string; bucket: ReturnType<Database['root']> }[] {
   const buckets: { name: string; bucket: ReturnType<Database['root']> }[] = []
   database.each(database.root(), (element) => {
     if (!element.isBucket || element.key.length > longestName || buckets.length >= mostBuckets)
@@ -130,7 +130,7 @@ function bucketsOf(database: Database): { name: string; bucket: ReturnType<Datab
 }
 
 /** Reads the key of a revision: the first field of etcd's KeyValue, a protobuf message. */
-function keyOf(value: Uint8Array): Buffer {
+export function keyOf(value: Uint8Array): Buffer {
   let [length, at] = [0, 1]
   for (let shift = 0; value[0] === keyTag && shift < 28; shift += 7) {
     const byte = value[at++] ?? 0
@@ -148,13 +148,13 @@ function noKey(): never {
 const keyTag = 0x0a
 
 /** A revision has eight bytes for its number, `_`, eight bytes for the change within it, and `t` for a deletion. */
-function mainRevision(key: Buffer): number {
+export function mainRevision(key: Buffer): number {
   const whole = key.length >= 17 && key.length <= 18 && key[8] === 0x5f ? Number(key.readBigUInt64BE(0)) : Number.NaN
   if (Number.isSafeInteger(whole)) return whole
   throw new BrokenDatabase('it has a revision in an invalid form')
 }
 
-function shortText(element: Element): string | null {
+export function shortText(element: Element): string | null {
   if (element.sizeBytes > 20) return null
   const pieces: Buffer[] = []
   element.value((piece) => pieces.push(Buffer.from(piece)))

@@ -24,7 +24,24 @@ export function backupProblems({ backup, paths, nodes = {} }: Partly<Inventory>)
 }
 
 export function backupWarnings({ backup, nodes = {} }: Partly<Inventory>): string[] {
-  return backup !== undefined && backup.copyWith === undefined && Object.keys(nodes).length === 1
-    ? ['backup: the only host has both the data and its backups: set backup.copyWith to copy them to another place']
-    : []
+  if (backup === undefined) return []
+  if (backup.copyWith === undefined)
+    return Object.keys(nodes).length === 1
+      ? ['backup: the only host has both the data and its backups: set backup.copyWith to copy them to another place']
+      : []
+  const words = backup.copyWith.filter((word) => word !== undefined)
+  return copyPaths(words).flatMap((path) => {
+    const hidden = ['/home', '/root', '/tmp', '/var/tmp'].find((folder) => isWithin(path, folder))
+    return hidden === undefined
+      ? []
+      : `backup.copyWith: the sandbox of the job hides ${hidden} of the host, and so ${path}: use another directory, such as one in /mnt`
+  })
+}
+
+/** The absolute paths in the words of `copyWith`. For a path with `{name}`, its directory. */
+export function copyPaths(words: readonly string[]): string[] {
+  return words.flatMap((word) => {
+    const [, whole, directory] = /^(?:[\w-]+=)?(?:(\/[\w./+@-]*)$|(\/[\w./+@-]*)\/[^/]*\{name\})/.exec(word) ?? []
+    return whole ?? directory ?? []
+  })
 }

@@ -3,6 +3,7 @@ import type { EtcdStep } from '../desired/state.ts'
 import { backupFilesOf, enabledBy, layoutOf } from '../etcd/layout.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { reachedHosts, withHost, type FileSeen, type ReachedHost } from '../observe/state.ts'
+import { shellFile } from '../shell-file.ts'
 import { hostChange, without, type HostChange } from './host-change.ts'
 
 /** Installs the timers that save and test backups, and removes those that the inventory no longer has. */
@@ -38,19 +39,7 @@ export const backups: EtcdStep = {
 
 const link: FileSeen = { type: 'link', mode: 0o777, owner: 'root', group: 'root', size: 0, modifiedS: 0 }
 
-/** The link that enables a timer is created last. If a run is killed before, the next one sees that it is missing, and starts the timers. */
-const install = `
-timers=$1 secrets=$2; shift 2
-for timer in $timers; do rm -f -- "/etc/systemd/system/timers.target.wants/$timer"; done
-for folder do mkdir -p -m 700 -- "$folder"; done
-for file in "$folder"/*; do
-  case " $secrets " in *" \${file##*/} "*) ;; *) rm -f -- "$file" ;; esac
-done
-install_files
-systemctl daemon-reload
-systemctl restart $timers
-systemctl enable $timers >/dev/null 2>&1
-`
+const install = shellFile(import.meta.url, './install-backup-timers.sh')
 
 /** Ends the backups of a host. The saved ones stay. */
 export const removeBackupTimer: EtcdStep = {
@@ -86,13 +75,7 @@ function removal(cluster: Cluster, on: ReachedHost, wanted: readonly FileWant[])
   }
 }
 
-const remove = `
-timers=$1 folders=$2; shift 2
-[ -z "$timers" ] || systemctl disable --now $timers >/dev/null 2>&1 || :
-rm -f -- "$@"
-[ -z "$folders" ] || rm -rf -- $folders
-systemctl daemon-reload
-`
+const remove = shellFile(import.meta.url, './remove-backup-timers.sh')
 
 function unitOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1)

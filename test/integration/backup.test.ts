@@ -25,7 +25,7 @@ beforeAll(async () => {
   const later = '/run/systemd/system/etcd-backup.timer.d'
   await hostOutput(
     'node1',
-    `mkdir ${later}; printf '[Timer]\\nOnActiveSec=\\nOnActiveSec=1h\\n' >${later}/later.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`,
+    `mkdir -p ${later}; printf '[Timer]\\nOnActiveSec=\\nOnActiveSec=1h\\n' >${later}/later.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`,
   )
   await hostOutput('node1', 'for i in $(seq 50); do etcdctl put key$i value$i; done')
 })
@@ -91,10 +91,10 @@ describe.runIf(included)('with backup in the inventory', () => {
     const before = await filesOn('node2')
     await hostOutput(
       'node2',
-      `mkdir ${soon}; printf '[Timer]\\nOnActiveSec=1s\\nAccuracySec=1ms\\n' >${soon}/soon.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`,
+      `mkdir -p ${soon}; printf '[Timer]\\nOnActiveSec=1s\\nAccuracySec=1ms\\n' >${soon}/soon.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`,
     )
     await expect.poll(() => filesOn('node2'), { timeout: 20_000 }).not.toBe(before)
-    await hostOutput('node2', `rm -r ${soon}; systemctl daemon-reload; systemctl restart etcd-backup.timer`)
+    await hostOutput('node2', `rm ${soon}/soon.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`)
     const up = await site.run('up')
     expect(summaryOf(up).changed, up.stdout).toEqual([])
   })

@@ -1,7 +1,9 @@
+import { refuse } from '../../engine/refuse.ts'
 import { exitCode, usageError, type ExitCode } from '../../errors.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession } from '../../session/session.ts'
 import { refuseExisting } from '../../session/snapshot/local-file.ts'
+import { doubtsAbout } from '../../session/backup/choose-backup.ts'
 import { fetchBackup } from '../../session/backup/fetch-backup.ts'
 import { readBackups } from '../../session/backup/read-backups.ts'
 
@@ -14,6 +16,7 @@ export function backupFetch(name: string, file: string | undefined, options: Com
     const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
     if (found === undefined)
       throw usageError(`no host has a backup ${name}`, 'to see all backups: etcd-deploy backup list')
+    refuse(session, doubtsAbout(found))
     const path = await fetchBackup(session, found, target)
     session.emit({ type: 'note', message: `${path}: revision ${found.revision}, from ${found.host}` })
     return exitCode.done

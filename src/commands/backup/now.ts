@@ -37,6 +37,8 @@ async function saveOn({ cluster, connections, signal, emit }: Session, name: str
         type: 'note',
         message: `${name}: ${lines.split('\n').findLast((line) => line.startsWith('saved ')) ?? lines}`,
       })
+      for (const line of lines.split('\n'))
+        if (remarkable.test(line)) emit({ type: 'warning', host: name, message: line })
       return
     }
     throw new DeployError({
@@ -54,12 +56,15 @@ async function saveOn({ cluster, connections, signal, emit }: Session, name: str
 
 const notInstalled = 5
 
+/** Lines of a successful job that the user must see. */
+const remarkable = /^(the (data of|number of keys|keys could not)|no other member) |: the disk is too small/
+
 /** Prints the journal of this run, without the lines in which systemd repeats that it failed. */
 const start = `
 [ -e "/etc/systemd/system/$1" ] || exit 5
 began=$(date +%s.%6N) code=0
 systemctl start "$1" 2>/dev/null || code=1
 journalctl --sync 2>/dev/null || :
-journalctl -u "$1" --since "@$began" --no-pager -o cat 2>/dev/null | grep -v "^\\(Starting\\|Finished\\|Started\\|Stopped\\|Failed to start\\) \\|: Main process exited, code=exited\\|: Failed with result 'exit-code'" | tail -n 20 || :
+journalctl -u "$1" --since "@$began" --no-pager -o cat 2>/dev/null | grep -v "^\\(Starting\\|Finished\\|Started\\|Stopped\\|Failed to start\\) \\|: Main process exited, code=exited\\|: Failed with result 'exit-code'" | grep -v '^removed [^ ]*$' | tail -n 40 || :
 exit "$code"
 `

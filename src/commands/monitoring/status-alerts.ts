@@ -67,6 +67,13 @@ function backupAlerts(cluster: Cluster): Alert[] {
       critical: [`time() - ${lastBackup('saved')} > ${2 * everyS}`, '30m'],
     },
     {
+      // A comparison with a series that does not exist never fires.
+      name: 'etcdBackupMetricsMissing',
+      summary: 'no backup is reported, so there may be none',
+      next: 'Look at etcd-deploy backup list, then check backup.metricsDirectory and the cron job for etcd-deploy status --metrics',
+      warning: [`label_replace(absent(${lastBackup('saved')}), "etcd_cluster", "${cluster.name}", "", "")`, '30m'],
+    },
+    {
       name: 'etcdBackupNotTested',
       summary: `no restore was tested ${testS === undefined ? 'yet' : `in the last ${ageText(2 * testS)}`}`,
       next: 'Test one: etcd-deploy snapshot test --latest',

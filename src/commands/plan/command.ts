@@ -2,6 +2,7 @@ import { exitCode, type ExitCode } from '../../errors.ts'
 import type { Wave } from '../../engine/plan.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { memberRemarks } from '../../preflight/remarks.ts'
+import { checkBackupSpace } from '../../session/backup/backup-space.ts'
 import { openProvider } from '../../session/etcd-provider.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { answerPlan, planWaves } from '../../session/plan-waves.ts'
@@ -14,6 +15,7 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     const { seen, waves } = await planWaves(session, provider, playbook.stages)
     const after = waves.flat().reduce((state, change) => change.predict(state), seen)
     refuse(session, memberRemarks(session.cluster, seen, after))
+    refuse(session, await checkBackupSpace(session))
     const inPki = await provider.toBeMade(seen)
     const all: Wave<unknown>[] = [...waves]
     if (session.cluster.deliveries !== undefined && session.cluster.tls.mode !== 'off') {

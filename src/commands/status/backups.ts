@@ -10,7 +10,8 @@ export function backupsStatus(reading: StatusReading, clusterId: string | undefi
   const { backup } = cluster
   if (backups === undefined || backup === undefined) return null
   // Those of a removed cluster do not have the current data.
-  const own = backups.filter((each) => clusterId === undefined || each.clusterId === clusterId)
+  const ofCluster = backups.filter((each) => clusterId === undefined || each.clusterId === clusterId)
+  const own = ofCluster.filter(({ suspect, isFutureDated }) => suspect === null && !isFutureDated)
   const { everyS, testS } = backup
   const secondsSince = (time: string): number => Math.max(0, Math.round((now.getTime() - Date.parse(time)) / 1000))
   const { backupTimer, backupSettings } = layoutOf(cluster)
@@ -19,7 +20,7 @@ export function backupsStatus(reading: StatusReading, clusterId: string | undefi
     Math.min(ageS ?? Infinity, installedForS(reading, installed) ?? 0) > 2 * intervalS
   const newest = latest(own, ({ time }) => time)
   const copied = latest(own, (each) => (each.copied === null ? null : each.time))
-  const tested = latest(own, (each) => each.tested)
+  const tested = latest(ofCluster, (each) => each.tested)
   const ageOf = (found: typeof newest): BackupAge | null =>
     found === undefined ? null : { ...nameOf(found.backup), time: found.at, ageSeconds: secondsSince(found.at) }
   const ages = { newest: ageOf(newest), copied: ageOf(copied), tested: ageOf(tested) }

@@ -5,6 +5,7 @@ import { ownershipOf } from '../../observe/ownership.ts'
 import { reachedHosts, type ReachedHost } from '../../observe/state.ts'
 import { abortLine, unfinishedOperation } from '../../preflight/operation/unfinished.ts'
 import { alarmStatus, clusterAlarms } from '../../observe/cluster-alarms.ts'
+import { backupWarnings } from './backup-warnings.ts'
 import { backupsStatus } from './backups.ts'
 import { certificates, certificatesDue, unexpectedCertificates } from './certificates.ts'
 import { judge, votes, type Judged } from './health.ts'
@@ -28,8 +29,13 @@ export function statusOf(reading: StatusReading): ClusterStatus {
     revision: highest(readings.map(({ status }) => status?.revision)),
   }
   const members = judged.map(({ member, verdict }) => memberStatus(reading, readings, { member, verdict, ...whole }))
-  const warnings = [...reading.warnings, ...unexpectedCertificates(reading), ...rejectedWarnings(reading)]
   const clusterId = readings.map((member) => member.status?.clusterId).find((id) => id !== undefined)
+  const warnings = [
+    ...reading.warnings,
+    ...unexpectedCertificates(reading),
+    ...rejectedWarnings(reading),
+    ...backupWarnings(reading, clusterId),
+  ]
   const status = {
     v: 1 as const,
     type: 'status' as const,
@@ -153,7 +159,7 @@ function numberOrNull(value: bigint | undefined): number | null {
   return value === undefined ? null : Number(value)
 }
 
-/** Returns 1 if something is broken, and 4 if there is only drift, an unfinished operation, an expiring certificate or an old backup. */
+/** Returns 1 if something is broken, and 4 if there is only drift, an unfinished operation, an expiring certificate, a full disk or a problem with backups. */
 function exitCodeFor(status: Omit<ClusterStatus, 'exitCode'>): ClusterStatus['exitCode'] {
   const { members, alarms, quorum, brokenLinks, drift, certificatesDue, backups, operation } = status
   const broken =
@@ -166,6 +172,7 @@ function exitCodeFor(status: Omit<ClusterStatus, 'exitCode'>): ClusterStatus['ex
   if (broken) return 1
   if (status.deliveries?.some(({ due, differs }) => due || differs !== null) === true) return 4
   if (status.clientCertificates?.some(({ due }) => due) === true) return 4
+  if (status.warnings.some(({ needsAttention }) => needsAttention === true)) return 4
   const differs = drift.changes.length > 0 || drift.refused.length > 0
   const isOld = backups?.backupDue === true || backups?.copyDue === true || backups?.testDue === true
   return differs || isOld || certificatesDue.length > 0 || operation !== null ? 4 : 0

@@ -45,8 +45,10 @@ export interface ClusterStatus {
     next: string[]
     /** This finding makes the exit code 1. */
     isError?: true
+    /** This finding makes the exit code 4. */
+    needsAttention?: true
   }[]
-  /** Also the exit code: 0 healthy, 1 something is broken, 4 drift, an unfinished operation, an expiring certificate or an old backup. */
+  /** Also the exit code: 0 healthy, 1 something is broken, 4 drift, an unfinished operation, an expiring certificate, a full disk or a problem with backups. */
   exitCode: 0 | 1 | 4
 }
 

@@ -26,7 +26,7 @@ import { urlsToAsk } from './member-reading.ts'
 import type { StatusReading } from './reading.ts'
 import type { KnownOperation } from '../../session/operation/recorded.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
-import { readBackups } from '../../session/backup/read-backups.ts'
+import { backupsOn, readBackupHosts } from '../../session/backup/read-backups.ts'
 import { seeEnded } from '../../session/forget-ended.ts'
 import type { RevealSecret, NodeName } from '../../inventory/model.ts'
 import { isHealthy } from '../../observe/members.ts'
@@ -67,11 +67,11 @@ export async function readStatus(
   const provider = new EtcdProvider(options)
   if (pki !== undefined) await provider.open()
   const progress = known === undefined ? undefined : await progressIn(provider, known, seen)
-  const [asked, journals, rejected, backups, endedStates, drift] = await Promise.all([
+  const [asked, journals, rejected, backupHosts, endedStates, drift] = await Promise.all([
     ask(context, seen, ended),
     readJournals(context, seen),
     readRejectedSources(context, seen, wire),
-    cluster.backup && readBackups(context).catch(() => undefined),
+    cluster.backup && readBackupHosts(context),
     // In parallel with `ask`, because both may wait for the same unreachable hosts.
     reveal === undefined ? undefined : seeEnded({ cluster, signal, reveal }, ended),
     notConverted(seen) ??
@@ -102,7 +102,8 @@ export async function readStatus(
     drift,
     journals,
     rejected,
-    backups,
+    backups: backupHosts && backupsOn(backupHosts),
+    backupHosts,
     deliveries,
     clientCertificates: clientCertificates(cluster, pki, new Date()),
     operation: local,

@@ -1,8 +1,8 @@
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { AskedSeen } from '../../observe/ask-cluster.ts'
-import type { BackupJson } from '../../session/backup/read-backups.ts'
 import type { ClientCertificateStatus } from './client-certificates.ts'
+import type { BackupHost, BackupJson } from '../../session/backup/backup-model.ts'
 import type { DeliveryStatus } from './model.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 import type { DriftSeen } from './drift.ts'
@@ -24,11 +24,12 @@ export interface StatusReading {
   rejected?: readonly RejectedSource[]
   /** Absent if the inventory sets no `backup`. */
   backups?: readonly BackupJson[] | undefined
+  backupHosts?: readonly BackupHost[] | undefined
   deliveries?: DeliveryStatus[] | undefined
   clientCertificates?: ClientCertificateStatus[]
   operation: OperationRecord | undefined
   /** The current stage of the operation. */
   progress?: string | undefined
-  warnings: { host: string | undefined; message: string; next: string[]; isError?: true }[]
+  warnings: { host: string | undefined; message: string; next: string[]; isError?: true; needsAttention?: true }[]
   now: Date
 }

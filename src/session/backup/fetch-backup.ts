@@ -8,17 +8,17 @@ import type { Session } from '../session.ts'
 import { createSnapshotFile } from '../snapshot/local-file.ts'
 import { pathOf, type BackupJson } from './read-backups.ts'
 import { snapshotFolder } from '../snapshot/folder.ts'
-import { testRestore } from './test-restore.ts'
+import { testBeforeRestore } from './test-restore.ts'
 
-/** Fetches a backup for a restore, and tests it first if no test has restored it yet. Returns the path of the file. */
+/** Fetches a backup for a restore, and tests it if no test has restored it yet. Returns the path of the file. */
 export async function fetchTested(session: Session, backup: BackupJson): Promise<string> {
-  const { cluster, emit } = session
+  const { cluster } = session
   const { name, host, tested } = backup
-  if (tested === null)
-    emit({ type: 'note', message: await testRestore(session, { host, path: pathOf(cluster, backup) }) })
   const file = join(snapshotFolder(cluster), `${name}.db`)
   // An earlier run has fetched it, and was interrupted later.
-  return existsSync(file) ? file : fetchBackup(session, backup, file)
+  const local = existsSync(file) ? file : await fetchBackup(session, backup, file)
+  if (tested === null) await testBeforeRestore(session, { host, path: pathOf(cluster, backup), local })
+  return local
 }
 
 /** Copies a backup into a new local file, which appears only after it was verified. */

@@ -1,75 +1,61 @@
 import { hostOf } from '../../engine/observe.ts'
-import { usageError } from '../../errors.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { warningOn, type Problem } from '../../engine/problem.ts'
+import { DeployError, usageError } from '../../errors.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { shellFile } from '../../shell-file.ts'
 import type { Session } from '../session.ts'
+import type { BackupHost, BackupJson } from './backup-model.ts'
+import { newestFirst } from './choose-backup.ts'
+import { parseBackups } from './parse-backups.ts'
 
-/** One backup on a host, as the job has described it. */
-export interface BackupJson {
-  /** Unique on all hosts: `backup fetch` takes it. */
-  name: string
-  host: string
-  /** etcd's ID of the cluster, hexadecimal. */
-  clusterId: string
-  /** RFC 3339. */
-  time: string
-  revision: number
-  keys: number | null
-  sizeBytes: number
-  /** The time of the last test that restored it. Null if there was none. */
-  tested: string | null
-  /** The time when `copyWith` copied it. Null if it did not. */
-  copied: string | null
+export type { BackupJson } from './backup-model.ts'
+
+type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
+
+/** Reads the backups on all hosts that can be reached, the newest first. Warns about hosts whose backups cannot be listed. */
+export async function readBackups(session: Context & Pick<Session, 'emit'>): Promise<BackupJson[]> {
+  const hosts = await readBackupHosts(session)
+  for (const { error } of listingWarnings(hosts))
+    session.emit({ type: 'warning', host: error.host, message: error.message, next: error.next })
+  return backupsOn(hosts)
 }
 
-/** Reads the backups on all hosts that can be reached, the newest first. */
-export async function readBackups({
-  cluster,
-  connections,
-  signal,
-}: Pick<Session, 'cluster' | 'connections' | 'signal'>): Promise<BackupJson[]> {
+export function readBackupHosts({ cluster, connections, signal }: Context): Promise<BackupHost[]> {
   const { directory } = neededBackup(cluster)
   const names = [...connections].flatMap(([name, { kind }]) => (kind === 'connected' ? [name] : []))
-  const found = await Promise.all(
-    names.map(async (name) => {
-      const options = { what: 'list the backups', signal, timeoutMs: 30_000 }
-      const { blocks } = await hostOf(connections, name).run([{ text: list, args: [directory] }], options)
-      return backupsIn(name, blocks[0]?.stdout ?? '')
+  const options = { what: 'list the backups', signal, timeoutMs: 30_000 }
+  return Promise.all(
+    names.map(async (host) => {
+      const { data, wal = '' } = clusterOn(cluster, host).paths
+      const script = { text: list, args: [directory, data, wal, cluster.service.name] }
+      try {
+        const { blocks, stderr } = await hostOf(connections, host).run([script], options)
+        const [block] = blocks
+        if (block?.code === 0) return parseBackups(cluster, host, block.stdout, Date.now())
+        return { host, notListed: stderr.trim().split('\n').at(-1) ?? '' }
+      } catch (error) {
+        if (signal.aborted || !(error instanceof DeployError)) throw error
+        return { host, notListed: error.message }
+      }
     }),
   )
-  return found.flat().toSorted((one, other) => (one.time < other.time ? 1 : -1))
 }
 
-const list = `
-for info in "$1"/*/*.info; do
-  if [ -e "\${info%.info}.db" ]; then printf 'info=%s\\n' "$info"; cat "$info"; fi
-done
-`
+/** The newest first. */
+export function backupsOn(hosts: readonly BackupHost[]): BackupJson[] {
+  return newestFirst(hosts.flatMap((host) => ('backups' in host ? host.backups : [])))
+}
 
-function backupsIn(host: NodeName, output: string): BackupJson[] {
-  return output.split(/^(?=info=)/m).flatMap((text) => {
-    const facts = new Map(
-      text.split('\n').flatMap((line): [string, string][] => {
-        const end = line.indexOf('=')
-        return end === -1 ? [] : [[line.slice(0, end), line.slice(end + 1)]]
-      }),
-    )
-    const [, clusterId, file] = /\/([0-9a-f]+)\/([^/]+)\.info$/.exec(facts.get('info') ?? '') ?? []
-    if (clusterId === undefined || file === undefined) return []
-    const number = (key: string): number => Number(facts.get(key) || NaN)
-    return [
-      {
-        name: file,
-        host,
-        clusterId,
-        time: (facts.get('time') ?? '').replace(/T(\d\d)-(\d\d)-(\d\d)Z$/, 'T$1:$2:$3Z'),
-        revision: number('revision'),
-        keys: Number.isNaN(number('keys')) ? null : number('keys'),
-        sizeBytes: number('size'),
-        tested: facts.get('tested') ?? null,
-        copied: facts.get('copied') ?? null,
-      },
-    ]
-  })
+export function listingWarnings(hosts: readonly BackupHost[]): Problem[] {
+  return hosts.flatMap((each) =>
+    'notListed' in each
+      ? warningOn(each.host, {
+          message: `its backups could not be listed: ${each.notListed}`,
+          next: 'fix that on the host, then: etcd-deploy backup list',
+        })
+      : [],
+  )
 }
 
 /** The path of a backup on its host. */
@@ -81,3 +67,5 @@ export function neededBackup({ backup, file }: Cluster): NonNullable<Cluster['ba
   if (backup !== undefined) return backup
   throw usageError(`${file} sets no backup`, "add one, then run etcd-deploy up: backup: { every: '6h' }")
 }
+
+const list = shellFile(import.meta.url, './list-backups.sh')

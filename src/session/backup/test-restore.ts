@@ -3,46 +3,94 @@ import { bytesContent } from '../../desired/file.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { task } from '../../engine/task.ts'
 import { DeployError } from '../../errors.ts'
-import type { FilePut } from '../../host/host.ts'
+import { keysHashOf } from '../../etcd/snapshot-hash.ts'
+import { minorSeries } from '../../etcd/versions.ts'
+import type { FilePut, RunResult } from '../../host/host.ts'
 import { backdated } from '../../pki/backdated.ts'
 import { makeCa } from '../../pki/ca.ts'
 import { makeLeaf } from '../../pki/leaf.ts'
+import { shellFile } from '../../shell-file.ts'
 import { missingPrograms } from '../missing-programs.ts'
 import type { Session } from '../session.ts'
 
-/** A file on the host, or one to upload. */
-export type Tested = { host: string; path: string } | { host: string; upload: FilePut['content'] }
+/** A file on the host, or one to upload. `local` is a copy of the file on the controller, which makes the test independent of its description. */
+export type Tested = { host: string; path: string; local?: string } | { host: string; upload: FilePut['content'] }
+
+/** The host cannot run the test or compare the keys. The file may be good. */
+export class CannotTest extends DeployError {}
 
 /** Restores a snapshot into a throwaway etcd on a host, and compares all keys and values. Returns the result in words. */
 export async function testRestore(session: Session, tested: Tested): Promise<string> {
-  const { cluster, connections, signal, emit } = session
   const { host } = tested
   const what = `test the restore on ${host}`
+  const tried = 'restore it into a new etcd on this host'
+  const cannotTest = (cause: string): CannotTest =>
+    new CannotTest({
+      host,
+      message: `the snapshot was not tested, and may be good: ${cause}`,
+      tried,
+      next: 'fix that, then run the same command again; a restore does not need this test',
+    })
+  return task(session.emit, { id: 'restore-test', what }, async () => {
+    const { blocks, stderr } = await runTest(session, tested, what).catch((error: unknown) => {
+      throw session.signal.aborted || !(error instanceof DeployError) ? error : cannotTest(error.message)
+    })
+    const [block] = blocks
+    const result = /^tested .*/m.exec(block?.stdout ?? '')?.[0]
+    if (block?.code === 0 && result !== undefined) return result
+    const cause = /^(?:test failed|cannot test): (.*)/m.exec(stderr)?.[1] ?? stderr.trim()
+    if (block?.code !== badFile) throw cannotTest(cause)
+    throw new DeployError({
+      host,
+      message: 'the snapshot could not be restored in a test',
+      tried,
+      answered: cause,
+      next: 'the file is bad; use another backup: etcd-deploy backup list',
+    })
+  })
+}
+
+/** Throws only for a bad file: a host that cannot test must not keep a cluster from coming back. */
+export async function testBeforeRestore(session: Session, tested: Tested): Promise<void> {
+  try {
+    session.emit({ type: 'note', message: await testRestore(session, tested) })
+  } catch (error) {
+    if (!(error instanceof CannotTest)) throw error
+    session.emit({ type: 'warning', host: error.host, message: error.message })
+  }
+}
+
+/** The exit code of backup-test.sh. */
+const badFile = 65
+
+async function runTest(session: Session, tested: Tested, what: string): Promise<RunResult> {
+  const { cluster, connections, signal } = session
+  const { host } = tested
   const programs = await missingPrograms(session, host, folder)
   const paths = Object.fromEntries(programs.map(({ path }) => [path.slice(folder.length + 1), path]))
-  const settings = programSettings(cluster) + assignments({ ...paths, ...certificatePaths })
+  const ofBackups = 'path' in tested ? { directory: cluster.backup?.directory ?? '' } : {}
+  const settings = { ...paths, ...certificatePaths, ...ofBackups, ...reference(tested) }
   const files = [
     secret('test.sh', restoreTest(cluster)),
-    secret('settings', settings),
+    secret('settings', programSettings(cluster) + assignments(settings)),
     ...(await certificates()),
     ...programs,
   ]
   if ('upload' in tested) files.push({ ...secret('snapshot.db', ''), content: tested.upload })
-  return task(emit, { id: 'restore-test', what }, async () => {
-    const options = { what, signal, timeoutMs: 3_600_000 }
-    const args = [folder, 'path' in tested ? tested.path : `${folder}/snapshot.db`]
-    const { blocks, stderr } = await hostOf(connections, host).run([{ text: run, args, files }], options)
-    const { code, stdout } = blocks[0] ?? { code: -1, stdout: '' }
-    const result = stdout.split('\n').find((line) => line.startsWith('tested '))
-    if (code === 0 && result !== undefined) return result
-    throw new DeployError({
-      host,
-      message: 'the snapshot could not be restored in a test',
-      tried: 'restore it into a new etcd on this host',
-      answered: /test failed: .*/.exec(`${stdout}\n${stderr}`)?.[0].slice(13) ?? stderr,
-      next: 'use another backup: etcd-deploy backup list',
-    })
-  })
+  const uploadedKiB = 'upload' in tested && tested.upload.kind === 'file' ? tested.upload.size / 1024 : undefined
+  const neededKiB = uploadedKiB === undefined ? 0 : Math.ceil(3 * uploadedKiB) + 256 * 1024
+  const args = [folder, 'path' in tested ? tested.path : `${folder}/snapshot.db`, String(neededKiB)]
+  // The script has its own limits, which grow with the file.
+  return hostOf(connections, host).run([{ text: run, args, files }], { what, signal, timeoutMs: 24 * 3_600_000 })
+}
+
+/** The facts about the file with which the host compares the restored data. */
+function reference(tested: Tested): Record<string, string> {
+  const local = 'path' in tested ? tested.local : tested.upload.kind === 'file' ? tested.upload.path : undefined
+  const found = local === undefined ? undefined : keysHashOf(local)
+  if (found === undefined) return {}
+  const { hash, clusterVersion } = found
+  return { file_hash: String(hash), file_release: clusterVersion === null ? '' : minorSeries(clusterVersion) }
 }
 
 /** On a disk, because a snapshot can be larger than the memory, and not in /var/tmp, from which some hosts run no programs. */
@@ -75,13 +123,4 @@ const certificatePaths = {
   client_ca: `${folder}/ca.crt`,
 }
 
-/** With systemd's limits where it has them: the member needs the memory more than this test. */
-const run = `
-rm -rf -- "$1"; mkdir -m 700 -- "$1"
-trap 'rm -rf -- "$1"' EXIT
-trap 'exit 1' HUP INT TERM
-install_files
-limits=''
-if systemd-run --quiet --scope -p MemoryMax=50% true 2>/dev/null; then limits='systemd-run --quiet --scope -p MemoryMax=50%'; fi
-$limits sh "$1/test.sh" "$1/settings" "$2"
-`
+const run = shellFile(import.meta.url, './run-test.sh')

@@ -88,6 +88,12 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
     backup('saved'),
     { ...backup('saved'), 'etcd_deploy_host_backup_timestamp_seconds{kind="saved",member="a"}': '0+60' },
   ],
+  [
+    'etcdBackupTooOld critical',
+    51,
+    { ...backup('saved'), 'etcd_deploy_host_backup_timestamp_seconds{kind="saved",member="a"}': '2592000' },
+  ],
+  ['etcdBackupMetricsMissing warning', 30, up('1'), backup('saved')],
   ['etcdBackupNotCopied warning', 51, backup('copied')],
   ['etcdBackupNotTested warning', 120, backup('tested')],
 ]

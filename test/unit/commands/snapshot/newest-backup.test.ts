@@ -1,20 +1,16 @@
 import { expect, test } from 'vitest'
 import { newestOf } from '../../../../src/commands/snapshot/newest-backup.ts'
 import type { BackupJson } from '../../../../src/session/backup/read-backups.ts'
+import { backupAt } from '../../session/backup-samples.ts'
 
-function backup(clusterId: string, day: number): BackupJson {
-  return {
-    name: `2026-12-${day}T00-00-00Z-node1`,
-    host: 'node1',
-    clusterId,
-    time: `2026-12-${day}T00:00:00Z`,
-    revision: day,
-    keys: 1,
-    sizeBytes: 20_512,
-    tested: null,
-    copied: null,
-  }
+function backup(clusterId: string, day: number, suspect: string | null = null): BackupJson {
+  return backupAt(`2026-12-${day}T00:00:00Z`, { clusterId, revision: day, suspect })
 }
+
+test('a suspect backup is skipped, and the user must name one if all are suspect', () => {
+  expect(newestOf([backup('a', 23, 'it differs'), backup('a', 22)], undefined).revision).toBe(22)
+  expect(() => newestOf([backup('a', 23, 'it differs')], undefined)).toThrow(expect.objectContaining({ exitCode: 3 }))
+})
 
 test('one cluster needs no choice', () => {
   expect(newestOf([backup('a', 23), backup('a', 22)], undefined).revision).toBe(23)

@@ -5,6 +5,7 @@ import type { BackupJson } from '../../../../src/session/backup/read-backups.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
 import { statusText } from '../../../../src/ui/status-text.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
+import { backupAt } from '../../session/backup-samples.ts'
 
 const plain = cluster({ backup: { every: '6h', test: '7d' } })
 const copying = cluster({ backup: { every: '6h', copyWith: ['cp', '{file}', '/mnt/{name}'] } })
@@ -30,8 +31,7 @@ function withBackups(installedHours: number, backups: readonly BackupJson[], of 
 
 function backup(hours: number, parts: Partial<BackupJson> = {}): BackupJson {
   const time = new Date(now.getTime() - hours * 3_600_000).toISOString()
-  const facts = { revision: 1, keys: 1, sizeBytes: 20_512, tested: time, copied: null }
-  return { name: `before-${hours}h`, host: 'node1', clusterId: clusterId(), time, ...facts, ...parts }
+  return backupAt(time, { name: `before-${hours}h`, clusterId: clusterId(), tested: time, ...parts })
 }
 
 function clusterId(): string {

@@ -1,0 +1,57 @@
+# Reads the description (.info) beside each backup. It has lines `field=value`, and the last line of a field counts.
+
+# shellcheck disable=SC2034,SC2154 # The settings file and the scripts that source this set and use variables
+read_info() { # backup without its ending
+  i_time='' i_revision=0 i_keys='' i_hash='' i_compacted='' i_release='' i_cluster='' i_suspect='' i_failed='' i_tested='' i_copied='' i_kept=''
+  i_v2=''
+  [ -e "$1.info" ] || return 0
+  while IFS='=' read -r field value; do
+    case $field in
+    time) i_time=$value ;; revision) i_revision=$value ;; keys) i_keys=$value ;; hash) i_hash=$value ;; compacted) i_compacted=$value ;;
+    release) i_release=$value ;; cluster) i_cluster=$value ;; suspect) i_suspect=$value ;; failed) i_failed=$value ;;
+    tested) i_tested=$value ;; copied) i_copied=$value ;; kept_until) i_kept=$value ;; v2) i_v2=$value ;;
+    esac
+  done <"$1.info"
+}
+is_good() { [ -z "$i_suspect$i_failed" ]; }
+record() { # backup without its ending, lines
+  described=$1.info; shift
+  [ ! -e "$described" ] || printf '%s\n' "$@" >>"$described"
+}
+
+# Sets `stamp` to the digits of a time, or of the time at the start of a name.
+stamp_of() {
+  stamp=${1%%Z*}
+  while [ "$stamp" != "${stamp#*[!0-9]}" ]; do stamp=${stamp%%[!0-9]*}${stamp#*[!0-9]}; done
+  stamp=${stamp:-0}
+}
+is_future() { stamp_of "$1"; [ "$stamp" -gt "$horizon" ]; }
+read_clock() { horizon=$(date -u -d '15 minutes' +%Y%m%d%H%M%S); }
+read_clock
+
+by_date() { # directory of one cluster. Prints the names of its backups, the latest first
+  for listed in "$1"/[0-9]*Z-*.info; do
+    if [ -e "${listed%.info}.db" ]; then listed=${listed##*/}; echo "${listed%.info}"; fi
+  done | sort -r
+}
+# The revision shows which data is newer, also if a clock was wrong.
+good_by_revision() { # directory of one cluster
+  for listed in $(by_date "$1"); do
+    read_info "$1/$listed"
+    if ! is_good; then continue; elif is_future "$listed"; then echo "$i_revision 0 $listed"; else echo "$i_revision 1 $listed"; fi
+  done | sort -k1,1nr -k2,3r | cut -d ' ' -f 3
+}
+newest_good() { good_by_revision "$1" | sed -n 1p; }
+last_tested() { # directory of one cluster
+  for listed in $(by_date "$1"); do
+    read_info "$1/$listed"
+    if is_good && [ "$i_tested" ] && ! is_future "$i_tested"; then echo "$i_tested $listed"; fi
+  done | sort | sed -n '$s/.* //p'
+}
+
+# The directory for the cluster that this host belongs to. Its members need not answer. Empty if it is unknown.
+present_folder() {
+  if [ -e "$formed" ]; then sed -n "s|.*\"clusterId\": *\"0*\([0-9a-f][0-9a-f]*\)\".*|$directory/\1|p" "$formed"; return; fi
+  # shellcheck disable=SC2012 # The names are hexadecimal
+  ls -dt "$directory"/*/ 2>/dev/null | sed -n '1s|/$||p'
+}

@@ -1,0 +1,30 @@
+# Runs `copyWith`. `copy_paths` are the absolute paths in its words.
+
+# shellcheck disable=SC2034,SC2154 # The settings file and backup-catalog.sh set and use variables
+# Also copies those that an earlier run could not copy. Begins with the newest, because the first failure ends it. A suspect backup is not
+# copied, because its copy would have no mark.
+copy_all() { # directory of one cluster
+  for each in $(good_by_revision "$1"); do
+    read_info "$1/$each"
+    [ -z "$i_copied" ] || continue
+    copying=$1/$each file=$1/$each.db name=$cluster-$each.db
+    check_targets
+    copy_with || fail "copyWith could not copy $each.db; the backups on this host are complete. The sandbox of its unit hides /home and /root, and makes /usr, /etc and the data of etcd read-only"
+    record "$copying" "copied=$(utc now)"
+    copying=''
+  done
+}
+
+check_targets() {
+  for target in $copy_paths; do
+    # The copy would fill the disk below the mount point, and count as a copy in another place.
+    # shellcheck disable=SC2013 # fstab escapes spaces
+    for mount in $(sed -n 's/^[[:space:]]*[^#[:space:]][^[:space:]]*[[:space:]]\{1,\}\(\/[^[:space:]]*[^/[:space:]]\).*/\1/p' /etc/fstab 2>/dev/null); do
+      case $target/ in "$mount"/*) mountpoint -q "$mount" || fail "copyWith was not run for $each.db: $mount is in /etc/fstab, but not mounted" ;; esac
+    done
+    if [ -d "$target" ] && shares_disk "$target"; then
+      [ "$(free_in "$target")" -ge $(($(reserve_in "$target" "$(database_size)") + $(stat -c %s "$file") / 1024)) ] ||
+        fail "copyWith was not run for $each.db: $target is on the disk of etcd's data, which has too little free space"
+    fi
+  done
+}

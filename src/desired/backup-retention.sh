@@ -1,0 +1,108 @@
+# Removes backups: those that `keep` does not ask for, and then the oldest if the disk is too small.
+
+# shellcheck disable=SC2154 # The settings file and backup-catalog.sh set the variables
+remove() { rm -f -- "$1.db" "$1.info"; echo "removed ${1##*/}.db${2:-}"; }
+
+# Keeps the last ones, and the newest of each day and week. Suspect backups and those with a future date take the place of no other.
+remove_old() { # directory of one cluster
+  mark_drop "$1"
+  newest=$(newest_good "$1") tested=$(last_tested "$1") era='' settled=0
+  for each in $(by_date "$1"); do
+    this_era=past; ! is_future "$each" || this_era=future
+    [ "$this_era" = "$era" ] || era=$this_era place=0 count=0 days=0 weeks=0 day='' week=''
+    read_info "$1/$each"
+    place=$((place + 1)) keep=''
+    if is_good; then count_good; elif [ "$place" -le "$keep_last" ]; then keep=yes; fi
+    # The last tested one is known to work, and only its description records the test.
+    case $each in "$newest" | "$tested") keep=yes ;; esac
+    [ "$keep" ] || remove "$1/$each"
+  done
+}
+count_good() {
+  count=$((count + 1))
+  [ "$count" -gt "$keep_last" ] || keep=yes
+  # Two backups must be later than the end of a hold, so that one run with a wrong clock does not end it.
+  if [ "$era$count" = past2 ]; then stamp_of "$each"; settled=$stamp; fi
+  if [ "$i_kept" ]; then stamp_of "$i_kept"; [ "$stamp" -lt "$settled" ] || keep=yes; fi
+  [ "${each%%T*}" != "$day" ] || return 0
+  day=${each%%T*} days=$((days + 1))
+  [ "$days" -gt "$keep_daily" ] || keep=yes
+  this_week=$(date -u -d "$day" +%G-%V)
+  [ "$this_week" != "$week" ] || return 0
+  week=$this_week weeks=$((weeks + 1))
+  [ "$weeks" -gt "$keep_weekly" ] || keep=yes
+}
+
+# Holds the last backup before a large drop of keys, which may have been a mistake. A drop can take several runs. See also key-drop.ts.
+mark_drop() { # directory of one cluster
+  left='' since=0
+  for each in $(good_by_revision "$1"); do
+    read_info "$1/$each"
+    [ "$i_keys" ] || continue
+    [ "$left" ] || { left=$i_keys; continue; }
+    stamp_of "$each"
+    [ -z "$i_kept" ] && [ "$stamp" -ge "$since" ] || return 0
+    lost=$((i_keys - left))
+    if [ "$lost" -gt 0 ] && [ $((4 * lost)) -ge "$i_keys" ] && { [ "$lost" -ge 10 ] || [ "$left" = 0 ]; }; then
+      record "$1/$each" "dropped=$(utc now)" "dropped_to=$left" "kept_until=$(utc "$hold_days days")"
+      echo "the number of keys has dropped from $i_keys to $left, so $each.db stays for $hold_days days"
+      return 0
+    fi
+    since=$(date -u -d "$hold_days days ago" +%Y%m%d%H%M%S)
+  done
+}
+
+# Lists the backups that may be given up for space: suspect ones, then the oldest, then those that are tested or held. Of each cluster ID, the
+# newest good one and the newest one before a drop of keys always stay.
+expendable() {
+  for of_cluster in "$directory"/*; do
+    newest=$(newest_good "$of_cluster") tested=$(last_tested "$of_cluster") held=''
+    for each in $(by_date "$of_cluster"); do
+      read_info "$of_cluster/$each"
+      rank=1
+      if ! is_good; then rank=0
+      elif [ "$i_kept" ] && is_future "$i_kept"; then rank=2; [ "$held" ] || { held=yes; continue; }
+      elif [ "$each" = "$tested" ]; then rank=2; fi
+      # Another cluster may use the same directory.
+      if [ "$each" != "${newest:=$each}" ] && [ "${i_cluster:-$cluster}" = "$cluster" ]; then echo "$rank $each $of_cluster/$each"; fi
+    done
+  done | sort | cut -d ' ' -f 3
+}
+give_up_until() { # KiB that must be free
+  [ "$(free_in "$directory")" -lt "$1" ] || return 0
+  # Some file systems report freed space late, so count it here.
+  lacking=$(($1 - $(free_in "$directory")))
+  for each in $(expendable); do
+    [ "$lacking" -gt 0 ] || break
+    lacking=$((lacking - $(stat -c %s "$each.db") / 1024))
+    remove "$each" ': the disk is too small for all backups'
+  done
+  sync -f "$directory" 2>/dev/null || sync
+}
+protect_member() { # size of the database in KiB
+  if shares_disk "$directory"; then give_up_until "$(reserve_in "$directory" "$1")"; fi
+}
+
+# Gives up nothing unless that makes enough room. The new backup may borrow the space of the one that it will replace.
+make_room() { # directory of one cluster, size of the database in KiB
+  protect_member "$2"
+  reserve=$(reserve_in "$directory" "$2") available=$(free_in "$directory")
+  needed=$((reserve + $2)) possible=$available
+  [ "$available" -lt "$needed" ] || return 0
+  for each in $(expendable); do possible=$((possible + $(stat -c %s "$each.db") / 1024)); done
+  replaced=$(newest_good "$1") borrowed=0 why=''
+  if shares_disk "$directory"; then
+    why=", of which $((reserve / 1024)) MiB must stay free for etcd"
+    [ -z "$replaced" ] || borrowed=$(($(stat -c %s "$1/$replaced.db") / 1024))
+    [ "$borrowed" -le "$2" ] || borrowed=$2
+  fi
+  [ $((possible + borrowed)) -ge "$needed" ] || fail "$((available / 1024)) MiB free for $directory, $((needed / 1024)) MiB needed$why"
+  give_up_until "$needed"
+}
+
+# Runs that were killed have left these. Another cluster may use the same directory, and a test takes less than a day.
+remove_incomplete() { # directory of one cluster
+  rm -f "$1"/.*.part
+  for info in "$1"/*.info; do [ -e "${info%.info}.db" ] || rm -f "$info"; done
+  find "$directory" -mindepth 2 -maxdepth 2 \( -name '.*.part' -o -name '.test.*' \) -mmin +1500 -exec rm -rf {} +
+}

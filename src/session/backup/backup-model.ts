@@ -1,0 +1,64 @@
+/** One backup on a host, as the job has described it. */
+export interface BackupJson {
+  /** Unique on all hosts: `backup fetch` takes it. */
+  name: string
+  host: string
+  /** etcd's ID of the cluster, hexadecimal. */
+  clusterId: string
+  /** RFC 3339. */
+  time: string
+  revision: number
+  keys: number | null
+  sizeBytes: number
+  /** The time of the last test that restored it. Null if there was none, or if the backup is suspect. */
+  tested: string | null
+  /** The time when `copyWith` copied it. Null if it did not. */
+  copied: string | null
+  /** True if the last attempt to copy it has failed. */
+  copyFailed: boolean
+  /** The member from which it was saved, or its URL. */
+  member: string
+  /** The member that had the same keys and values. Null if there was no such comparison. */
+  comparedWith: string | null
+  /** The reason why a comparison or the check of the alarms could not run. */
+  notChecked: string | null
+  savedDuringCorrupt: boolean
+  /** The reason why its data may be damaged. Only a restore that names such a backup uses it. */
+  suspect: string | null
+  /** True if its time is later than that of the controller, so a clock was wrong. */
+  isFutureDated: boolean
+  /** Set if many keys were deleted after this backup. */
+  drop: KeyDrop | null
+  /** True if the cluster had keys of the v2 API, which no backup contains. */
+  lacksV2Keys: boolean
+}
+
+export interface KeyDrop {
+  /** The number of keys that were left. */
+  keys: number
+  /** The time of the first backup without the keys. */
+  time: string
+  /** The host keeps the backup until then, whatever `keep` says. Null if the host has not noticed the drop yet. */
+  keptUntil: string | null
+}
+
+/** The backups of one host, and the state of its jobs. */
+export type BackupHost = ListedHost | { host: string; notListed: string }
+
+export interface ListedHost {
+  host: string
+  backups: BackupJson[]
+  disk: BackupDisk
+  /** The causes, if the last run of a unit has failed. */
+  failed: { backup: string | undefined; test: string | undefined }
+}
+
+export interface BackupDisk {
+  freeBytes: number
+  /** The free space that the job leaves. */
+  reserveBytes: number
+  /** The size of the database of the member, and so of the next backup. */
+  databaseBytes: number
+  /** True if the data or the log of the member is on the same file system. */
+  isShared: boolean
+}

@@ -1,0 +1,13 @@
+# Arguments: the timers, the directories to remove, then the files.
+
+timers=$1 folders=$2; shift 2
+for timer in $timers; do
+  # This fails for a timer that an interrupted run has removed already.
+  answer=$(systemctl disable --now "$timer" 2>&1) || ! systemctl is-active --quiet "$timer" || { echo "$answer" >&2; exit 1; }
+  systemctl reset-failed "${timer%.timer}.service" 2>/dev/null || :
+  rm -rf -- "/run/systemd/system/$timer.d"
+done
+rm -f -- "$@"
+# shellcheck disable=SC2086
+[ -z "$folders" ] || rm -rf -- $folders
+systemctl daemon-reload
