@@ -177,7 +177,7 @@ describe.runIf(included)('a backup that fails ends its unit with an error, and c
         (await listed())
           .filter(({ host }) => host === 'node1')
           .map(({ name }) => `test-${name}.db`)
-          .toReversed(),
+          .toSorted(),
       )
       expectUnharmed(await recorder.stop())
     } finally {

@@ -25,6 +25,7 @@ if command -v ip >/dev/null && command -v systemd-run >/dev/null && [ -x "$proxy
 fi
 for folder in "$data/member" ${wal:+"$wal/member"}; do
   [ -d "$folder" ] || continue
-  size=$(du -sk "$folder" 2>/dev/null) || :
+  # du also fails if a file vanishes meanwhile, and still prints the sum.
+  size=$(du -sk "$folder") || [ "$size" ]
   echo "size ${size%%[!0-9]*}"
 done

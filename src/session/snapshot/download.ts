@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 
+import type { Emit } from '../../engine/events.ts'
 import { DeployError } from '../../errors.ts'
 import { snapshotSummer } from '../../etcd/snapshot-sum.ts'
 import type { Host } from '../../host/host.ts'
@@ -15,11 +16,14 @@ export interface SavedSnapshot {
   revision: number | undefined
   sizeBytes: number
   sha256: string
+  /** Set if etcd's tool could not read the snapshot, although its checksum is right. */
+  notRead?: string
 }
 
 export interface Download {
   cluster: Cluster
   signal: AbortSignal
+  emit?: Emit
   node: Node
   host: Host
   sizeBytes: number
@@ -66,8 +70,16 @@ export async function download(request: Download): Promise<SavedSnapshot> {
     const checked = sum.end()
     if ('broken' in checked) throw unreadable(host, checked.broken)
     local.keep()
-    const { revision } = header
-    return { file: local.path, member: node.name, revision, sizeBytes: sum.sizeBytes(), sha256: checked.sha256 }
+    const { revision, notRead } = header
+    const saved = { file: local.path, member: node.name, revision, sizeBytes: sum.sizeBytes(), sha256: checked.sha256 }
+    if (notRead === undefined) return saved
+    request.emit?.({
+      type: 'warning',
+      host: host.name,
+      message: `the snapshot is complete, but may be damaged: etcd's snapshot status ${notRead}`,
+      next: [`test it: etcd-deploy snapshot test ${local.path}`],
+    })
+    return { ...saved, notRead }
   } catch (error) {
     local.discard()
     await removeOnHost(cluster, host, token)

@@ -11,6 +11,8 @@ export interface SnapshotHeader {
   sizeBytes: number
   /** The revision, if a tool on the host can read it. From etcd 3.6 on, only etcdutl can. */
   revision: number | undefined
+  /** The answer of that tool if it has failed. */
+  notRead?: string
 }
 
 export interface SnapshotRequest {
@@ -48,6 +50,7 @@ const spareKiB = 64 * 1024
 export function parseHeader(line: string): SnapshotHeader | undefined {
   const [, size, json = ''] = /^snapshot (\d+) ?(.*)$/.exec(line) ?? []
   if (size === undefined) return undefined
+  if (json.startsWith('failed ')) return { sizeBytes: Number(size), revision: undefined, notRead: json }
   const status = statusSchema.safeParse(asJson(json)).data
   return { sizeBytes: Number(size), revision: status?.revision }
 }

@@ -1,4 +1,5 @@
-# etcdctl's `snapshot status` of 3.6 and later prints help and exits with 0: only its JSON counts.
+# etcdctl's `snapshot status` of 3.6 and later prints help and exits with 0: only its JSON counts. If the tool fails, the snapshot is
+# still sent, because it may be the only copy of the data.
 
 . ../../observe/use-member.sh
 
@@ -19,6 +20,10 @@ trap 'exit 1' HUP INT TERM PIPE
 mkdir "$folder"
 timeout -k 5 "$deadline" "$etcdctl" snapshot save "$folder/db" >"$folder/log" 2>&1 || { tail -n 20 "$folder/log" >&2; exit 4; }
 tool=$etcdctl; [ ! -x "$etcdutl" ] || tool=$etcdutl
-status=$(timeout -k 5 "$deadline" "$tool" snapshot status "$folder/db" -w json 2>/dev/null | sed -n '/^{/p' || :)
+if answer=$(timeout -k 5 "$deadline" "$tool" snapshot status "$folder/db" -w json 2>&1); then
+  status=$(printf '%s\n' "$answer" | sed -n '/^{.*"totalSize"/p')
+else
+  status="failed with exit code $?: $(printf '%s\n' "$answer" | sed -n '/^panic\|^fatal error/{p;q;}; $p' | cut -c1-500)"
+fi
 printf 'snapshot %s %s\n' "$(stat -c %s "$folder/db")" "$status"
 cat "$folder/db"

@@ -1,4 +1,4 @@
-import type { BackupJson } from '../../../src/session/backup/backup-model.ts'
+import type { BackupDisk, BackupJson } from '../../../src/session/backup/backup-model.ts'
 
 /** A good backup of node2 on node1. */
 export function backupAt(time: string, parts: Partial<BackupJson> = {}): BackupJson {
@@ -23,4 +23,9 @@ export function backupAt(time: string, parts: Partial<BackupJson> = {}): BackupJ
     lacksV2Keys: false,
     ...parts,
   }
+}
+
+/** A disk that the backups share with a database of 50 MiB. */
+export function diskWith(freeMiB: number): BackupDisk {
+  return { freeBytes: freeMiB * 2 ** 20, reserveBytes: 356 * 2 ** 20, databaseBytes: 50 * 2 ** 20, isShared: true }
 }

@@ -1,18 +1,23 @@
 import { expect, test } from 'vitest'
 import { statusOf } from '../../../../src/commands/status/evaluate.ts'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
-import type { BackupJson } from '../../../../src/session/backup/read-backups.ts'
+import type { BackupJson, ListedHost } from '../../../../src/session/backup/backup-model.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
 import { statusText } from '../../../../src/ui/status-text.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
-import { backupAt } from '../../session/backup-samples.ts'
+import { backupAt, diskWith } from '../../session/backup-samples.ts'
 
 const plain = cluster({ backup: { every: '6h', test: '7d' } })
 const copying = cluster({ backup: { every: '6h', copyWith: ['cp', '{file}', '/mnt/{name}'] } })
 const now = new Date('2026-11-21T12:00:00Z')
 
 /** The status of a cluster whose timers were installed so many hours ago. */
-function withBackups(installedHours: number, backups: readonly BackupJson[], of = plain) {
+function withBackups(
+  installedHours: number,
+  backups: readonly BackupJson[],
+  of = plain,
+  parts: Partial<ListedHost> | { notListed: string } = {},
+) {
   const timer = {
     type: 'file',
     mode: 0o644,
@@ -26,7 +31,9 @@ function withBackups(installedHours: number, backups: readonly BackupJson[], of 
   if (on === undefined) throw new Error('the sample host is reached')
   const { backupTimer, backupSettings } = layoutOf(of)
   const files = new Map([...on.files, [backupTimer, timer], [backupSettings, timer]])
-  return statusOf(reading({ node1: host(of, 'node1', { files }) }, { cluster: of, backups, now }))
+  const listed = { backups: [...backups], disk: diskWith(1000), failed: { backup: undefined, test: undefined } }
+  const backupHosts = [{ host: 'node1', ...('notListed' in parts ? parts : { ...listed, ...parts }) }]
+  return statusOf(reading({ node1: host(of, 'node1', { files }) }, { cluster: of, backups, backupHosts, now }))
 }
 
 function backup(hours: number, parts: Partial<BackupJson> = {}): BackupJson {
@@ -56,6 +63,8 @@ test.each([
   ['a backup older than twice its interval', 1000, [backup(13)], [true, false]],
   ['a test older than twice its interval', 1000, [backup(1, { tested: null }), backup(15 * 24)], [false, true]],
   ['a backup of another cluster does not count', 1000, [backup(1, { clusterId: 'ff' })], [true, true]],
+  ['a date in the future does not count', 1000, [backup(-720, { isFutureDated: true, tested: null })], [true, true]],
+  ['a suspect backup does not count', 1000, [backup(1, { suspect: 'it differs', tested: null })], [true, true]],
   ['no backup at all', 1000, [], [true, true]],
 ])('exits with 4: %s', (_, installed, backups, [backupDue, testDue]) => {
   const status = withBackups(installed, backups)
@@ -77,4 +86,17 @@ test('names copies that fail while the backups succeed', () => {
   )
   expect(withBackups(1000, [backup(1, { copied })], copying).exitCode).toBe(0)
   expect(withBackups(1000, [backup(1)]).exitCode).toBe(0)
+})
+
+test.each([
+  ['a listing that has failed', [], { notListed: 'Input/output error' }, 4, 'could not be listed: Input/output error'],
+  ['a disk without room for the next backup', [backup(1)], { disk: diskWith(400) }, 4, 'the backups in /var/backups'],
+  ['a copy that has just failed', [backup(1, { copyFailed: true })], {}, 4, 'could not copy'],
+  ['a suspect newest backup', [backup(1, { suspect: 'it differs' }), backup(2)], {}, 4, 'is suspect: it differs'],
+  ['a date in the future', [backup(1), backup(-720, { isFutureDated: true })], {}, 0, 'a date in the future'],
+  ['one failed run', [backup(1)], { failed: { backup: 'no answer', test: undefined } }, 0, 'has failed: no answer'],
+])('warns about %s', (_, backups, parts, exitCode, text) => {
+  const status = withBackups(2, backups, copying, parts)
+  expect(statusText(status, { colors: noColors, columns: 100 })).toContain(text)
+  expect(status.exitCode).toBe(exitCode)
 })
