@@ -4,6 +4,7 @@ import { task } from '../../engine/task.ts'
 import { combineErrors, exitCode, type ExitCode } from '../../errors.ts'
 import { readHardware } from '../../observe/disk/hardware.ts'
 import { seeMembers } from '../../session/adopt/see-members.ts'
+import { checkBackupSpace } from '../../session/backup/backup-space.ts'
 import { unreachableHosts } from '../../session/hosts-provider.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
@@ -56,5 +57,5 @@ async function measure(connected: Session, { load: size }: CheckOptions): Promis
           measureDisks(session, seen, () => sleep(measuredS * 1000, null, { signal })),
         )
       : await withLoad(session, seen, size, (run) => measureDisks(session, seen, run, { writes: true }))
-  return { cluster, seen, hosts, disks, load }
+  return { cluster, seen, hosts, disks, load, backupSpace: await checkBackupSpace(session) }
 }
