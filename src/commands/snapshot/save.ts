@@ -32,20 +32,20 @@ export function snapshotSave(file: string, options: CommonOptions): Promise<Exit
 function save(file: string, options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'snapshot save', stdout: 'answer' }, options, async (session) => {
     if (file === '-') {
-      const { mayLackWrites } = await toStdout((temporary) => takeSnapshot(session, temporary))
-      return mayLackWrites === true ? exitCode.differs : exitCode.done
+      const { mayLackWrites, notRead } = await toStdout((temporary) => takeSnapshot(session, temporary))
+      return mayLackWrites === true || notRead !== undefined ? exitCode.differs : exitCode.done
     }
     const saved = await takeSnapshot(session, file)
     const json: SavedSnapshotJson = { v: 1, type: 'snapshot', ...saved, revision: saved.revision ?? null }
     session.answer(`${options.json === true ? JSON.stringify(json) : text(saved)}\n`)
-    // So that a scheduled backup does not replace good snapshots with those of a member that lost the others.
-    return saved.mayLackWrites === true ? exitCode.differs : exitCode.done
+    // So that a scheduled backup does not replace good snapshots with those of a member that lost the others, or is damaged.
+    return saved.mayLackWrites === true || saved.notRead !== undefined ? exitCode.differs : exitCode.done
   })
 }
 
 function text({ file, member, revision, sizeBytes, sha256 }: SavedSnapshot): string {
   const facts = [
-    `revision ${revision ?? 'unknown, because the host has no etcdutl'}`,
+    `revision ${revision ?? 'unknown, because no etcdutl on the host could read it'}`,
     `${bytesText(sizeBytes)} (${sizeBytes} bytes)`,
     `through ${member}`,
   ]
