@@ -21,6 +21,10 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     .option('--cluster <name>', 'name for the cluster')
     .option('--nodes <list>', 'NAME=ADDRESS,…: the SSH addresses of members, if they differ from their peer URLs')
     .option('--port <number>', 'client port of the cluster, if several run on the host', portOption)
+    .option(
+      '--binaries <source>',
+      'where etcd and etcdctl come from: a tarball, a directory, the URL of a mirror, installed:DIRECTORY, source or official (default)',
+    )
     .option('--user <name>', 'SSH user (default: the same as ssh)')
     .option('--key <file>', 'private key (default: the keys of your SSH agent and the default keys in ~/.ssh)')
     .option(
@@ -31,6 +35,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     .option('--on <nodes>', 'with --convert: only these nodes (names, separated by commas)')
     .option('--ca-cert <file>', 'with --convert: certificate of the CA, if its key is not on the hosts')
     .option('--ca-key <file>', 'with --convert: private key of the CA')
+    .option('--allow-access-changes', 'with --convert: accept the listed changes of who may connect, or where')
     .option('--no-snapshot', noSnapshot)
     .option('--revert <nodes>', 'run these members again as before (names, separated by commas)')
     .action(async (addresses: string[], options: AdoptOptions) =>

@@ -102,7 +102,7 @@ function dangers(
       ? [
           {
             // The unit is masked, but Ansible replaces the link.
-            message: 'a later run of kubespray writes and starts its unit etcd.service again, for the same data',
+            message: 'a later run of kubespray writes its unit etcd.service again, and tries to start it',
             next: ['prevent that in its inventory: etcd_cluster_setup: false'],
           },
         ]
@@ -118,8 +118,8 @@ function dangers(
     ...(packages.length === 0 && !isKubeadm && !isKubespray && !isEtcdadm && all[0] !== undefined
       ? [
           {
-            message: `the previous etcd ran ${starterText(all[0].starter)}: if it is started again, it uses the same data`,
-            next: ['its unit is masked; remove scripts and playbooks that install it'],
+            message: `the previous etcd ran ${starterText(all[0].starter)}: a tool that manages it could still change or delete the data`,
+            next: ['a drop-in keeps its unit from starting etcd; remove scripts and playbooks that install it'],
           },
         ]
       : []),

@@ -1,6 +1,8 @@
-# Asks an etcd that another tool has set up. Each answer is one line that begins with its name.
+# Asks an etcd that another tool has set up. Each answer is one line that begins with its name. Arguments: those of use-member.sh;
+# then, if it may have keys of the v2 API, the directories of its data and its log.
 
 . ../../observe/use-member.sh
+. ../../observe/probe/v2-keys.sh
 
 read_unit
 [ "$pid" != 0 ] || exit 0
@@ -14,7 +16,8 @@ else
   case $answer in *'permission denied'* | *'user name is empty'* | *'invalid auth'*) echo 'auth on' ;; esac
   echo "trouble $(printf %s "$answer" | tail -n 1)"
 fi
-# Only the etcdctl of these releases knows the first API. Flannel and old versions of Patroni use it.
-if keys=$(ETCDCTL_API=2 ETCDCTL_CA_FILE=${ETCDCTL_CACERT:-} ETCDCTL_CERT_FILE=${ETCDCTL_CERT:-} ETCDCTL_KEY_FILE=${ETCDCTL_KEY:-} ETCDCTL_ENDPOINT=$ETCDCTL_ENDPOINTS timeout 5 "$etcdctl" ls / 2>/dev/null); then
+# Flannel and old versions of Patroni use the v2 API.
+if [ $# = 2 ]; then
+  keys=$(served_v2_keys "$etcdctl") || keys=$(stored_v2_keys "$1" "$2" "$pid") || :
   case $keys in /*) echo "v2 $(printf '%s\n' "$keys" | head -n 5 | tr '\n' ' ')" ;; esac
 fi

@@ -19,13 +19,19 @@ export async function adopt(addresses: readonly string[], options: AdoptOptions)
   return (await import('./look.ts')).look(addresses, options)
 }
 
-function misuse(addresses: readonly string[], { convert, revert }: AdoptOptions, isChange: boolean): Error | undefined {
+function misuse(
+  addresses: readonly string[],
+  { convert, revert, binaries }: AdoptOptions,
+  isChange: boolean,
+): Error | undefined {
   if (convert === true && revert !== undefined) return usageError('--convert and --revert exclude each other')
   if (isChange && addresses.length > 0)
     return usageError(
       'addresses are only for the first step; --convert and --revert use the inventory',
       'name it with -i FILE',
     )
+  if (isChange && binaries !== undefined)
+    return usageError('--binaries is only for the first step', 'set binaries in the inventory: docs/air-gapped.md')
   if (!isChange && addresses.length === 0)
     return usageError(
       'give the address of a host where a member of the cluster runs',

@@ -46,6 +46,12 @@ const kinds: readonly Kind[] = [
     isThis: ({ executable }) => executable.endsWith('/pd-server'),
   },
   {
+    name: 'another program',
+    why: 'etcd is a part of its process',
+    next: bySnapshot,
+    isThis: ({ isEmbedded }) => isEmbedded === true,
+  },
+  {
     name: 'a Docker network',
     why: 'its members know each other by names that exist only in that network',
     next: bySnapshot,

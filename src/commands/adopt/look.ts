@@ -11,6 +11,9 @@ import { toExitCode } from '../../session/print-error.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { createAsk } from '../../ui/ask.ts'
 import { cleanLine } from '../../ui/text.ts'
+import { binariesOf } from './binaries-option.ts'
+import { hostNotes } from './host-obstacles.ts'
+import { needLines, needsOf } from './needs.ts'
 import { inventoryOf, inventoryText } from './inventory-of.ts'
 import { obstaclesTo } from './obstacles.ts'
 import { adoptJson, reportLines } from './report.ts'
@@ -24,6 +27,7 @@ export interface LookOptions extends Pick<
   /** `NAME=ADDRESS,…`: the SSH addresses of members. */
   nodes?: string
   port?: number
+  binaries?: string
 }
 
 /** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
@@ -37,6 +41,7 @@ export function look(addresses: readonly string[], options: LookOptions): Promis
     const ask = createAsk({ given: givenFlags(options), signal, aside: (work) => work() })
     const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${cleanLine(line)}\n`)
     const ssh = await sshOf(addresses, options, file)
+    const binaries = await binariesOf(options.binaries, file)
     const survey = await surveyCluster(addresses, {
       command: 'adopt',
       options,
@@ -50,10 +55,14 @@ export function look(addresses: readonly string[], options: LookOptions): Promis
       signal,
       file,
       ssh,
+      binaries,
       places: placesOf(options.nodes),
       port: options.port,
     })
-    const raw = inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh })
+    const raw = {
+      ...inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh }),
+      ...(binaries !== undefined && { binaries }),
+    }
     const examined = examineInventory(raw, { file, connects: false })
     if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
     await createInventory(
@@ -62,9 +71,18 @@ export function look(addresses: readonly string[], options: LookOptions): Promis
       examined.cluster,
     )
     stopListening()
-    const json = adoptJson(survey, obstaclesTo(survey, new Date()), file)
+    const needs = needsOf(survey, new Date())
+    const json = { ...adoptJson(survey, obstaclesTo(survey, new Date()), file), needs }
+    const notes = hostNotes(new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : []))))
     if (options.json === true) process.stdout.write(`${JSON.stringify(json)}\n`)
-    else for (const line of [...reportLines(survey, json), ...nextLines(options, json.obstacles.length)]) print(line)
+    else
+      for (const line of [
+        ...reportLines(survey, json),
+        ...needLines(needs),
+        ...notes,
+        ...nextLines(options, json.obstacles.length),
+      ])
+        print(line)
     return exitCode.done
   })
 }

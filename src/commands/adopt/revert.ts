@@ -15,6 +15,7 @@ import type { ChangeOptions } from '../../session/options.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession } from '../../session/session.ts'
 import { readAdopted } from './adopted.ts'
+import { requiringUnits } from './requiring-units.ts'
 import { revertMembers } from './steps.ts'
 import { refuseUnread } from './unread-hosts.ts'
 
@@ -36,9 +37,12 @@ export function revert(names: string, options: ChangeOptions): Promise<ExitCode>
     }
     refuseUnread(seen, on)
     const store = await openPki(cluster.pki.dir, cluster.name)
-    const reasons = [...on].flatMap((name) => whyNot(cluster, name, seen, store))
+    const reasons = [
+      ...[...on].flatMap((name) => whyNot(cluster, name, seen, store)),
+      ...(await requiringUnits(session, on)),
+    ]
     if (reasons.length > 0)
-      throw combineErrors(reasons, `${reasons.length} members cannot be returned; nothing was changed`)
+      throw combineErrors(reasons, `${reasons.length} reasons prevent the return; nothing was changed`)
     if (!(await ask.confirm(`Return ${[...on].join(', ')} to the previous tool?`, '--yes'))) throw notConfirmed()
     const stages = [stage('the members run as before', [revertMembers])]
     const turns = reachedHosts(seen)

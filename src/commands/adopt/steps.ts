@@ -10,6 +10,7 @@ import { withHost, type ReachedHost } from '../../observe/state.ts'
 import { shellFile } from '../../shell-file.ts'
 import { restartStep } from '../../steps/rolling-restart.ts'
 import { readAdopted, type Adopted } from './adopted.ts'
+import { checksFile, differencesIn, waysOut } from './outside-view.ts'
 
 /** Lets members that another tool has set up run as units of etcd-deploy: one at a time, the leader last. */
 export const convertMembers: EtcdStep = restartStep({
@@ -24,7 +25,7 @@ export const convertMembers: EtcdStep = restartStep({
     const on = host?.kind === 'reached' ? host : undefined
     const starter = on?.found?.starter ?? readAdopted(cluster, on)?.starter
     if (on === undefined || starter === undefined) return change
-    const record = on.found === undefined ? [] : [adoptedFile(cluster, node, on)]
+    const record = on.found === undefined ? [] : [adoptedFile(cluster, node, on), checksFile(cluster, node, on.found)]
     return {
       ...change,
       what: 'convert the member',
@@ -34,8 +35,8 @@ export const convertMembers: EtcdStep = restartStep({
         files: [...(change.script.files ?? []), ...record],
       },
       // The previous tool may need a minute to end etcd, and as long to start it again.
-      timeoutMs: change.timeoutMs + 2 * node.timeouts.startMs + 300_000,
-      explain: (failure) => explained(change, failure),
+      timeoutMs: change.timeoutMs + 2 * node.timeouts.startMs + 400_000,
+      explain: (failure) => explained(change, failure, on),
       predict: (before) =>
         withHost(change.predict(before), node.name, (now) => ({ found: undefined, files: withoutMark(cluster, now) })),
     }
@@ -70,8 +71,14 @@ function adoptedFile(cluster: Cluster, node: Node, on: ReachedHost): FileWant {
   })
 }
 
-function explained(change: EtcdChange, failure: { code: number; stdout: string; stderr: string }): ErrorFacts {
-  const facts = change.explain?.(failure) ?? { message: 'the member was not converted', host: change.host }
+interface Failure {
+  code: number
+  stdout: string
+  stderr: string
+}
+
+function explained(change: EtcdChange, failure: Failure, on: ReachedHost): ErrorFacts {
+  const facts = failureOf(change, failure, on)
   const returned = /^#@ returned (healthy|unhealthy)$/m.exec(failure.stdout)?.[1]
   if (returned === undefined) return facts
   const end =
@@ -79,6 +86,27 @@ function explained(change: EtcdChange, failure: { code: number; stdout: string; 
       ? 'it runs again as before, and is healthy; no other member was changed'
       : 'it was returned to its previous tool, but does not serve yet; check it first'
   return { ...facts, tried: 'convert the member', next: [end, ...[facts.next ?? []].flat()] }
+}
+
+function failureOf(change: EtcdChange, failure: Failure, on: ReachedHost): ErrorFacts {
+  const { host } = change
+  const differences = differencesIn(failure.stdout, on)
+  if (differences.length > 0)
+    return {
+      host,
+      message: `the converted member was healthy, but ${differences.map(({ text }) => text).join('; ')}`,
+      next: waysOut(differences, host),
+    }
+  if (/^#@ not-ended$/m.test(failure.stdout))
+    return { host, message: 'the previous etcd could not be stopped', answered: failure.stderr }
+  if (/^#@ not-returned$/m.test(failure.stdout))
+    return {
+      host,
+      message: 'the member does not serve under its previous tool',
+      answered: failure.stderr,
+      next: 'see why in the log of its previous unit or Pod, then run the same command again',
+    }
+  return change.explain?.(failure) ?? { host, message: 'the member was not converted' }
 }
 
 const convertMember = shellFile(import.meta.url, '../../steps/scripts/convert-member.sh')
@@ -101,6 +129,15 @@ export const revertMembers: EtcdStep = restartStep({
         args: [...previousTool(want.cluster, node, starter, on), ...(change.script.args ?? [])],
       },
       timeoutMs: change.timeoutMs + 300_000,
+      explain: (failure) => {
+        const differences = differencesIn(failure.stdout, on).map(({ text }) => text)
+        if (differences.length === 0) return failureOf(change, failure, on)
+        return {
+          host: node.name,
+          message: `the member runs as before, but ${differences.join('; ')}`,
+          next: `see why on ${node.name}: systemctl status UNIT`,
+        }
+      },
       predict: (before) =>
         withHost(change.predict(before), node.name, ({ files }) => ({
           files: new Map([...files].filter(([path]) => path !== layoutOf(want.cluster).adopted)),

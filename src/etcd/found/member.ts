@@ -2,6 +2,8 @@
 export type Starter =
   /** `isPackaged`: the file belongs to a package of the distribution. */
   | { kind: 'unit'; name: string; file: string; isPackaged: boolean; isEnabled: boolean }
+  /** A unit that is not only for this etcd, such as that of supervisord or sshd. `others` are the names of its other processes. */
+  | { kind: 'shared'; name: string; others: readonly string[] }
   /** A static Pod: the kubelet runs it as long as this file exists. */
   | { kind: 'manifest'; file: string }
   /** A Pod whose manifest was not found. */
@@ -14,6 +16,8 @@ export function starterText(starter: Starter): string {
   switch (starter.kind) {
     case 'unit':
       return `as unit ${starter.name}`
+    case 'shared':
+      return `inside the unit ${starter.name}`
     case 'manifest':
       return `as a static Pod (${starter.file})`
     case 'pod':
@@ -36,4 +40,8 @@ export interface FoundMember {
   settings: Readonly<Record<string, string>>
   /** How programs on its host reach it. Without TLS, the paths of the certificates are empty. */
   access: { url: string; etcdctl: string; ca: string; cert: string; key: string }
+  /** The certificates with a key that its host has, whether the member admits them or not. */
+  clients?: readonly { cert: string; key: string }[]
+  /** The user has consented to a change of these, so the check after its conversion does not compare them. */
+  accepted?: { sockets?: boolean; clients?: boolean }
 }

@@ -19,7 +19,9 @@ export function accessTo(etcd: FoundEtcd, now: Date): FoundAccess {
   const url = urlFor(settings, server)
   if (!url.startsWith('https:') || server === undefined) return { url, etcdctl, ca: '', cert: '', key: '' }
   const client = clientCertificates(etcd, now)[0]
-  return { url, etcdctl, ca: caOf(etcd, server)?.path ?? '', cert: client?.cert.path ?? '', key: client?.key ?? '' }
+  // Without a CA, etcdctl does not verify the member, which runs on the same host.
+  const ca = server.notAfter > now && isNamed(url, server) ? caOf(etcd, server)?.path : undefined
+  return { url, etcdctl, ca: ca ?? '', cert: client?.cert.path ?? '', key: client?.key ?? '' }
 }
 
 /** etcdctl checks that the certificate contains the address, so prefer one that it contains. */
@@ -33,19 +35,26 @@ function urlFor(settings: FoundEtcd['settings'], server: Certificate | undefined
       ? [url.replace(/0\.0\.0\.0|\[::\]/, (any) => (any === '[::]' ? '[::1]' : '127.0.0.1'))]
       : [url]
   })
-  const all = [...local, ...advertised]
-  const named = all.find((url) => {
-    const { address = '' } = placeIn(url) ?? {}
-    return server?.ipAddresses.includes(address) === true || server?.dnsNames.includes(address) === true
-  })
-  return named ?? all[0] ?? 'http://127.0.0.1:2379'
+  const all = [...local, ...advertised].filter((url) => /^https?:/.test(url))
+  return all.find((url) => isNamed(url, server)) ?? all[0] ?? 'http://127.0.0.1:2379'
+}
+
+function isNamed(url: string, server: Certificate | undefined): boolean {
+  const { address = '' } = placeIn(url) ?? {}
+  const names = [...(server?.ipAddresses ?? []), ...(server?.dnsNames ?? [])]
+  return names.includes(address) || names.includes(address.replace(/^[^.]+/, '*'))
 }
 
 export function caOf(etcd: FoundEtcd, leaf: Certificate): CertificateFile | undefined {
-  const trusted = ['trusted-ca-file', 'peer-trusted-ca-file'].flatMap(
+  const trusted = ['trusted-ca-file', 'ca-file', 'peer-trusted-ca-file', 'peer-ca-file'].flatMap(
     (flag) => certificateAt(etcd, fileOf(etcd, flag)) ?? [],
   )
   return [...trusted, ...etcd.certificates].find(({ chain }) => chain.some((ca) => ca.isCa && signedBy(leaf, ca)))
+}
+
+/** A file may hold several CAs. */
+export function issuerOf(etcd: FoundEtcd, leaf: Certificate): Certificate | undefined {
+  return caOf(etcd, leaf)?.chain.find((ca) => ca.isCa && signedBy(leaf, ca))
 }
 
 export interface ClientCertificate {
@@ -78,6 +87,7 @@ function rankOf({ name, usages }: Certificate, path: string): number {
 export function keyOf(etcd: FoundEtcd, cert: string): string | undefined {
   for (const kind of ['', 'peer-'])
     if (fileOf(etcd, `${kind}cert-file`) === cert) return fileOf(etcd, `${kind}key-file`)
+  if (etcd.keys.includes(cert)) return cert
   const base = cert.replace(/\.[a-z]+$/, '')
   const names = [
     `${base}.key`,
@@ -94,7 +104,7 @@ export function keyOf(etcd: FoundEtcd, cert: string): string | undefined {
 export function caKeyOf(etcd: FoundEtcd): { cert: string; key: string } | undefined {
   const server = certificateAt(etcd, fileOf(etcd, 'cert-file'))?.chain[0]
   if (server === undefined) return undefined
-  const ca = caOf(etcd, server)?.chain.find(({ isCa }) => isCa)
+  const ca = issuerOf(etcd, server)
   const copies = etcd.certificates.filter(({ chain }) =>
     chain.some(({ fingerprint }) => fingerprint === ca?.fingerprint),
   )

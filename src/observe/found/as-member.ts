@@ -1,5 +1,5 @@
 import type { FoundMember } from '../../etcd/found/member.ts'
-import { accessTo } from './access.ts'
+import { accessTo, keyOf } from './access.ts'
 import type { FoundEtcd } from './etcd.ts'
 
 /** Returns what commands need to know about a found etcd. */
@@ -13,5 +13,9 @@ export function asMember(etcd: FoundEtcd, now: Date): FoundMember {
     upS,
     settings: { ...settings, 'data-dir': dataDir, ...(walDir === undefined ? {} : { 'wal-dir': walDir }) },
     access: { ...access, etcdctl: access.etcdctl ?? '' },
+    clients: etcd.certificates.flatMap(({ path, chain }) => {
+      const key = keyOf(etcd, path)
+      return key === undefined || chain[0]?.isCa === true ? [] : [{ cert: path, key }]
+    }),
   }
 }

@@ -11,6 +11,10 @@ export interface FoundEtcd extends Omit<FoundProcess, 'certificates'> {
   /** Undefined if its log is in the data directory. */
   walDir: string | undefined
   certificates: readonly CertificateFile[]
+  /** The names of the containers of its static Pod. */
+  containers?: readonly string[]
+  /** Why no etcdctl could be lent to a host without one. */
+  lendingError?: string
 }
 
 export interface CertificateFile {
@@ -25,6 +29,8 @@ export async function foundEtcd(process: FoundProcess): Promise<FoundEtcd> {
   return {
     ...process,
     settings,
+    data: process.isHidden === true ? absolute(process, data) : process.data,
+    containers: process.starter.kind === 'manifest' ? await containersIn(process.pod ?? '') : [],
     dataDir: absolute(process, data),
     walDir: wal === undefined ? undefined : absolute(process, wal),
     certificates: process.certificates.flatMap(({ path, text }) => {
@@ -32,6 +38,13 @@ export async function foundEtcd(process: FoundProcess): Promise<FoundEtcd> {
       return chain.length === 0 ? [] : [{ path, chain }]
     }),
   }
+}
+
+async function containersIn(manifest: string): Promise<string[]> {
+  const { parseDocument } = await import('yaml')
+  const pod = parseDocument(manifest).toJS() as { spec?: { containers?: unknown } } | null
+  const containers = pod?.spec?.containers
+  return Array.isArray(containers) ? containers.map((each: { name?: unknown } | null) => String(each?.name)) : []
 }
 
 /** etcd takes relative paths from its working directory. */

@@ -5,42 +5,69 @@
 also=$1
 same_file() { [ "$(stat -Lc '%d:%i' "$1" 2>/dev/null)" = "$(stat -Lc '%d:%i' "$2" 2>/dev/null)" ]; }
 encoded() { base64 -w 0 | { read -r text || :; [ -z "$text" ] || echo "$1 $text"; }; }
-lines_of() { tr '\0' '\n' <"$1" 2>/dev/null || :; }
-# The names of files in the settings of a process, as they are seen from the host.
-files_in_settings() {
-  { lines_of "$process/cmdline"; lines_of "$process/environ" | sed -n 's/^ETCD_[A-Z_]*=//p'; [ -z "$config" ] || cat "$config"; } 2>/dev/null |
-    sed 's/^-*[a-z-]*[=:][[:space:]]*//; s/^[[:space:]]*[a-z-]*:[[:space:]]*//; s/["'\'']//g' |
-    sed -n '/\.\(pem\|crt\|cert\|cer\|key\)$/p' | while read -r path; do
-      case $path in /*) echo "$path" ;; *) echo "${cwd%/}/$path" ;; esac
-    done | sort -u
+lines_of() { tr '\0' '\n' 2>/dev/null <"$1" || :; }
+# Prints the values of the settings whose names end like this expression, from arguments, variables and the configuration file.
+values_of() {
+  lines_of "$process/cmdline" | sed -nE "/^-[a-z-]*$1\$/{n;p;d;}; s/^-[a-z-]*$1=//p"
+  environment | sed -nE "s/^ETCD_[A-Z_]*$(printf %s "$1" | tr 'a-z-' 'A-Z_')=//p"
+  [ -z "$config" ] || tr ',{}' '[\n*]' 2>/dev/null <"$config" | tr -d "\"'\r" | sed -nE "s/[[:space:]]+(#.*)?\$//; s/^[[:space:]]*[a-z-]*$1:[[:space:]]*//p"
 }
-# The unit of a script that runs this etcd in a container of the same name, as kubespray does.
-wrapper_of() {
-  name=$(lines_of "$process/environ" | sed -n 's/^ETCD_NAME=//p')
-  for unit in $(systemctl list-units --plain --no-legend --state=active 'etcd*.service' 2>/dev/null | sed 's/ .*//'); do
-    script=$(systemctl show "$unit" -p ExecStart | sed -n 's/.*{ path=\([^ ;]*\).*/\1/p')
-    if [ "$name" ] && grep -qsE -- "--name[= ]$name( |\$)" "$script"; then echo "$unit"; return; fi
+absolute() { case $1 in /*) echo "$1" ;; *) echo "${cwd%/}/$1" ;; esac; }
+# A purge of a package may delete the account, and systemd deletes a dynamic one when its unit stops.
+is_transient() { # account
+  [ -z "$own_unit" ] || [ "$(property "$own_unit" DynamicUser)" != yes ] || return 0
+  { cat /var/lib/dpkg/info/*etcd*.postrm; rpm -qf --scripts "$program"; } 2>/dev/null | grep -E 'deluser|userdel' | grep -qE "[ \"']($1|\\$.*)([ \"';]|\$)"
+}
+. ./unit-facts.sh
+# Without the capability CAP_SYS_PTRACE, as in some containers, root may read only the name and the arguments of another user's process.
+environment() {
+  if [ "$executable" ]; then lines_of "$process/environ"; elif [ "$own_unit" ]; then environment_of_unit "$own_unit"; fi
+}
+# Whatever its program is called, an etcd has locked its database.
+candidates() {
+  grep -lsxE 'etcd([-._]?v?[0-9].*)?|k3s.*|rke2.*|k0s.*|pd-server' /proc/[0-9]*/comm | cut -d / -f 3
+  sed -n 's/.* FLOCK .* \([1-9][0-9]*\) [^ ]*:[0-9]* .*/\1/p' /proc/locks 2>/dev/null | sort -u | while read -r holder; do
+    if readlink "/proc/$holder/exe" >/dev/null; then grep -qsE '/member/snap/db( \(deleted\))?$' "/proc/$holder/maps" || continue
+    else grep -qsaE 'etcd|-listen-client-urls' "/proc/$holder/comm" "/proc/$holder/cmdline" || continue; fi
+    echo "$holder"
   done
-}
-unit_facts() { # name of a unit
-  echo "unit $1"
-  systemctl show "$1" -p FragmentPath -p UnitFileState -p DropInPaths 2>/dev/null | sed 's/=/ /'
-  systemctl cat "$1" 2>/dev/null | sed -nE 's/^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice)=./tuning &/p'
 }
 manifests=$(sed -n 's/^staticPodPath:[[:space:]]*//p' /var/lib/kubelet/config.yaml 2>/dev/null | tr -d '"'\''') || :
 
-# shellcheck disable=SC2013 # Paths without spaces
-for comm in $(grep -lsxE 'etcd([-._]?v?[0-9].*)?|k3s.*|rke2.*|k0s.*|pd-server' /proc/[0-9]*/comm); do
-  process=${comm%/comm} pid=${comm%/comm}; pid=${pid#/proc/}
-  case $(readlink "$process/exe") in
-  '') continue ;;
+for pid in $(candidates | sort -un); do
+  process=/proc/$pid
+  executable=$(readlink "$process/exe") || :
+  program=${executable:-$(lines_of "$process/cmdline" | head -n 1)}
+  case /$program in
+  / | */etcdctl | */etcdutl) continue ;;
   */sh | */bash | */dash | */busybox) continue ;; # A script with the name of etcd, see wrapper_of
   esac
+  # A proxy is no member.
+  case $(lines_of "$process/cmdline" | sed -n 2p) in gateway | grpc-proxy) continue ;; esac
+  control=$(control_group_of "$process") own_unit=''
+  # The units of a user's own systemd are unknown to that of the host.
+  case $control in */user@*.service/*) ;; *.service) own_unit=${control##*/} ;; esac
   echo "process $pid"
-  echo "executable $(readlink "$process/exe")"
-  case $(cat "$comm") in etcd*) echo "version $(timeout 5 "$process/exe" --version 2>/dev/null | sed -n 's/^etcd Version: //p')" ;; esac
-  cwd=$(readlink "$process/cwd"); echo "cwd $cwd"
+  if [ "$executable" ]; then
+    runnable=$process/exe cwd=$(readlink "$process/cwd") || :
+  else
+    echo 'hidden yes'
+    program=$(command -v "$program" || echo "$program")
+    runnable=$program cwd=$([ -z "$own_unit" ] || property "$own_unit" WorkingDirectory | sed 's/^[!-]//')
+  fi
+  echo "executable $program"
+  echo "cwd ${cwd:=/}"
+  # A program that only contains etcd could take --version for a command to start.
+  comm=$(cat "$process/comm" 2>/dev/null) || :
+  case $comm in
+  k3s* | rke2* | k0s* | pd-server) ;;
+  *)
+    if [ "${comm#etcd}" != "$comm" ] || grep -qsaF /etcdmain. "$runnable"; then
+      echo "version $(timeout 5 "$runnable" --version 2>/dev/null </dev/null | sed -n 's/^etcd Version: //p')"
+    else echo 'embedded yes'; fi ;;
+  esac
   echo "account $(stat -c '%U:%G' "$process")"
+  ! is_transient "$(stat -c %U "$process")" || echo 'transient yes'
   { read -r stat <"$process/stat"; } 2>/dev/null || stat=''
   # shellcheck disable=SC2086 # Numbers and a letter
   set -- ${stat##*) }
@@ -49,17 +76,18 @@ for comm in $(grep -lsxE 'etcd([-._]?v?[0-9].*)?|k3s.*|rke2.*|k0s.*|pd-server' /
   echo "up $((${uptime%.*} - ${20:-0} / $(getconf CLK_TCK)))"
   # In a container, the process has another root directory.
   root=$process/root
-  if same_file "$root/" /; then root=''; else echo "root $root"; fi
+  if [ -z "$executable" ] || same_file "$root/" /; then root=''; else echo "root $root"; fi
   encoded arguments <"$process/cmdline"
-  lines_of "$process/environ" | grep '^ETCD_' | encoded environment || :
-  lines_of "$process/environ" | sed -nE 's/^GO(MAXPROCS|GC|MEMLIMIT)=./tuning Environment=&/p'
-  control=$(sed -n 's/^\(1:name=systemd\|0:\):\{0,1\}\(.*\)$/\2/p' "$process/cgroup" | head -n 1)
+  environment | grep '^ETCD_' | encoded environment || :
+  environment | sed -nE 's/^GO(MAXPROCS|GC|MEMLIMIT)=./tuning Environment=&/p'
   echo "cgroup $control"
   case ${control##*/} in
-  *.service) unit_facts "${control##*/}" ;;
-  *docker* | *libpod*) wrapper=$(wrapper_of); [ -z "$wrapper" ] || unit_facts "$wrapper" ;;
+  *.service) [ -z "$own_unit" ] || unit_facts "$own_unit" "$control" ;;
+  *docker* | *libpod*)
+    wrapper=$(wrapper_of)
+    [ -z "$wrapper" ] || unit_facts "$wrapper" "$(control_group_of "/proc/$(property "$wrapper" MainPID)")" ;;
   esac
-  config=$({ lines_of "$process/environ" | sed -n 's/^ETCD_CONFIG_FILE=//p'; lines_of "$process/cmdline" | sed -n '/^--*config-file$/{n;p;}; s/^--*config-file=//p'; } | tail -n 1)
+  config=$({ environment | sed -n 's/^ETCD_CONFIG_FILE=//p'; lines_of "$process/cmdline" | sed -n '/^--*config-file$/{n;p;}; s/^--*config-file=//p'; } | tail -n 1)
   if [ "$config" ]; then
     case $config in /*) ;; *) config=${cwd%/}/$config ;; esac
     config=$root$config
@@ -68,18 +96,28 @@ for comm in $(grep -lsxE 'etcd([-._]?v?[0-9].*)?|k3s.*|rke2.*|k0s.*|pd-server' /
   if grep -q '/snap/db (deleted)$' "$process/maps" 2>/dev/null && ! grep -q '/snap/db$' "$process/maps"; then echo 'deleted yes'; fi
   database=$(sed -n 's|^[^/]*\(/.*/member/snap/db\)$|\1|p' "$process/maps" 2>/dev/null | head -n 1)
   if [ "$database" ] && same_file "$root$database" "$database"; then echo "data ${database%/member/snap/db}"; fi
+  # The first records of its log have the IDs of cluster and member, for the case that it does not answer.
+  # shellcheck disable=SC2012 # What the links point to
+  log=$(ls -l "$process/fd" 2>/dev/null | sed -n 's/.* \([0-9]*\) -> .*\.wal$/\1/p' | head -n 1)
+  [ -z "$log" ] || head -c 256 "$process/fd/$log" 2>/dev/null | encoded log
   # The kubelet starts every file of this directory whose name does not begin with a dot.
   for folder in /etc/kubernetes/manifests "$manifests"; do
     [ -n "$folder" ] && [ -d "$folder" ] || continue
     for file in "$folder"/*; do
-      if [ -f "$file" ] && grep -qE '^[[:space:]]*(-[[:space:]]+)?(image:.*[/"]etcd[:@]|"?etcd"?$|command:.*etcd)' "$file"; then echo "manifest $file"; fi
+      if [ -f "$file" ] && grep -qE '^[[:space:]]*(-[[:space:]]+)?(image:.*[/"]etcd[:@]|"?etcd"?$|command:.*etcd)' "$file"; then
+        echo "manifest $file"; encoded pod <"$file"
+      fi
     done
   done | sort -u
   # The container has its own etcdctl; those of the host may be scripts.
-  for tool in "$root$(dirname "$(readlink "$process/exe")")" "$root/usr/local/bin" "$root/usr/bin" /usr/local/bin /usr/bin /opt/etcd/bin /opt/bin /usr/local/etcd/bin; do
+  for tool in "$root$(dirname -- "$program")" "$root/usr/local/bin" "$root/usr/bin" /usr/local/bin /usr/bin /opt/etcd/bin /opt/bin /usr/local/etcd/bin /usr/local/sbin /usr/sbin; do
     if [ -x "$tool/etcdctl" ] && head -c 4 "$tool/etcdctl" | grep -q ELF; then echo "etcdctl $tool/etcdctl"; break; fi
   done
-  folders=$(files_in_settings | sed 's|/[^/]*$||')
+  values_of crl-file | sort -u | while read -r list; do
+    file=$root$(absolute "$list")
+    if [ -f "$file" ] && [ -r "$file" ]; then echo "revocations $list $(base64 -w 0 "$file")"; fi
+  done
+  folders=$(values_of '(cert|key|ca)-file' | while read -r file; do [ -z "$file" ] || absolute "$file"; done | sed 's|/[^/]*$||')
   for folder in $(printf '%s\n' "$folders" /etc/kubernetes/pki /etc/etcd/pki /etc/etcd/ca "$also" | sort -u); do
     [ "$folder" ] || continue
     # Our own directory is on the host, not in the container.
@@ -89,8 +127,11 @@ for comm in $(grep -lsxE 'etcd([-._]?v?[0-9].*)?|k3s.*|rke2.*|k0s.*|pd-server' /
       # A host often mounts its own file into the container.
       seen=$file
       ! same_file "$file" "${file#"$root"}" || seen=${file#"$root"}
-      if grep -q 'PRIVATE KEY' "$file" 2>/dev/null; then echo "key $seen"
-      elif grep -q 'BEGIN CERTIFICATE' "$file" 2>/dev/null; then echo "certificate $seen $(base64 -w 0 "$file")"; fi
+      if grep -q 'PRIVATE KEY' "$file" 2>/dev/null; then echo "key $seen"; fi
+      # One file may have both.
+      if grep -q 'BEGIN CERTIFICATE' "$file" 2>/dev/null; then
+        echo "certificate $seen $(sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$file" | base64 -w 0)"
+      fi
     done
   done
 done

@@ -1,4 +1,6 @@
 import type { Starter } from '../../etcd/found/member.ts'
+import { readLogIds, type LogIds } from '../../etcd/log-ids.ts'
+import { sharedWith, taskOf } from './shared-unit.ts'
 
 /** An etcd that runs on a host, as `find-etcd.sh` reports it. */
 export interface FoundProcess {
@@ -32,6 +34,27 @@ export interface FoundProcess {
   certificates: readonly { path: string; text: string }[]
   /** The files with private keys, which are not read. */
   keys: readonly string[]
+  /** The content of its revocation lists, by the paths in its settings. */
+  revocationLists?: readonly { path: string; base64: string }[]
+  /** A package or systemd would delete its account. */
+  isAccountTransient?: boolean
+  /** Root may not read the process, so its variables are those in the files of its unit. */
+  isHidden?: boolean
+  /** The program is not etcd, but contains it. */
+  isEmbedded?: boolean
+  /** From its write-ahead log. */
+  ids?: LogIds | undefined
+  /** The text of the manifest of its static Pod. */
+  pod?: string
+  surroundings?: Surroundings
+}
+
+/** What the unit of an etcd does besides running it. */
+interface Surroundings {
+  /** The units that need it, are ordered after it, or are started by it. */
+  related: readonly string[]
+  /** Programs that run before or after etcd, such as `ExecStartPre=/bin/mkdir`. */
+  hooks: readonly string[]
 }
 
 export function readProcesses(output: string): FoundProcess[] {
@@ -66,39 +89,51 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
       .filter((line) => line !== ''),
     tuning: all('tuning'),
     config: config === '' ? undefined : decoded(config),
-    starter: starterOf(
-      { unit: one('unit'), file: one('FragmentPath'), state: one('UnitFileState') },
-      all('manifest'),
-      one('cgroup'),
-    ),
+    starter: starterOf(one, all),
     isDeleted: one('deleted') === 'yes',
     etcdctl: all('etcdctl')[0],
-    certificates: all('certificate').map((value) => {
-      const end = value.lastIndexOf(' ')
-      return { path: value.slice(0, end), text: decoded(value.slice(end + 1)) }
-    }),
+    certificates: all('certificate')
+      .map(pathAndContent)
+      .map(({ path, base64 }) => ({ path, text: decoded(base64) })),
     keys: all('key'),
+    revocationLists: all('revocations').map(pathAndContent),
+    isAccountTransient: one('transient') === 'yes',
+    isHidden: one('hidden') === 'yes',
+    isEmbedded: one('embedded') === 'yes',
+    ids: readLogIds(Buffer.from(one('log'), 'base64')),
+    pod: decoded(one('pod')),
+    surroundings: { related: all('related'), hooks: [...new Set(all('hook'))] },
   }
 }
 
-function starterOf(
-  { unit, file, state }: { unit: string; file: string; state: string },
-  manifests: readonly string[],
-  cgroup: string,
-): Starter {
+function starterOf(one: (name: string) => string, all: (name: string) => string[]): Starter {
+  const [unit, file, cgroup] = [one('unit'), one('FragmentPath'), one('cgroup')]
   if (cgroup.includes('kubepods')) {
-    const [manifest, ...others] = manifests
+    const [manifest, ...others] = all('manifest')
     return manifest !== undefined && others.length === 0 ? { kind: 'manifest', file: manifest } : { kind: 'pod' }
   }
   const isContainer = /(docker|libpod|containerd)[^/]*$|\/docker\/[0-9a-f]+$/.test(cgroup)
   if (unit === '') return { kind: isContainer ? 'container' : 'unknown' }
+  const others = sharedWith(one('process'), {
+    name: unit,
+    type: one('Type'),
+    mainPid: one('MainPID'),
+    tasks: all('task').map(taskOf),
+    runsContainer: !cgroup.endsWith('.service'),
+  })
+  if (others !== undefined) return { kind: 'shared', name: unit, others }
   return {
     kind: 'unit',
     name: unit,
     file,
     isPackaged: /^(\/usr)?\/lib\//.test(file),
-    isEnabled: state.startsWith('enabled'),
+    isEnabled: one('UnitFileState').startsWith('enabled'),
   }
+}
+
+function pathAndContent(value: string): { path: string; base64: string } {
+  const end = value.lastIndexOf(' ')
+  return { path: value.slice(0, end), base64: value.slice(end + 1) }
 }
 
 function decoded(base64: string): string {

@@ -73,7 +73,8 @@ else
   database=$(stat -c %i "$data/member/snap/db" 2>/dev/null) || :
   holder=${database:+$(sed -n "s/.* FLOCK .* \([1-9][0-9]*\) [^ ]*:$database .*/\1/p" /proc/locks 2>/dev/null | head -n 1)}
   # Another file system may have a file with the same inode number.
-  [ -z "$holder" ] || grep -q '/snap/db$' "/proc/$holder/maps" 2>/dev/null || holder=''
+  if [ "$holder" ] && readlink "/proc/$holder/exe" >/dev/null; then grep -qs '/snap/db$' "/proc/$holder/maps" || holder=''
+  else grep -qsaE 'etcd|-listen-client-urls' "/proc/${holder:-0}/comm" "/proc/${holder:-0}/cmdline" || holder=''; fi
   listed=' '
   for comm in ${holder:+"/proc/$holder/comm"} $(grep -lsxE 'etcd([-._]?v?[0-9].*)?' /proc/[0-9]*/comm); do
     other=${comm%/comm}

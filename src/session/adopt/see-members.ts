@@ -20,9 +20,16 @@ export async function seeMembers(
   const others = cluster.nodes.filter((node) => runsAsFound(cluster, node, reached(seen, node.name)))
   if (others.length === 0) return { cluster, seen }
   const now = new Date()
+  const onLendingError = (host: string, { message }: Error): void =>
+    context.emit({
+      type: 'warning',
+      host,
+      message: `the member cannot be asked, because its host has no etcdctl: ${message}`,
+      next: ['install etcdctl on the host, or set binaries in the inventory: docs/air-gapped.md'],
+    })
   const found = await Promise.all(
     others.map(async (node): Promise<[string, Node]> => {
-      const all = await findEtcd(context, node.name, layoutOf(cluster).adminDir).catch(() => [])
+      const all = await findEtcd({ ...context, onLendingError }, node.name, layoutOf(cluster).adminDir).catch(() => [])
       const own = all.find(({ dataDir }) => dataDir === clusterOn(cluster, node).paths.data)
       return [node.name, own === undefined ? node : { ...node, found: asMember(own, now) }]
     }),

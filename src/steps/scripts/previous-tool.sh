@@ -1,17 +1,10 @@
 # Functions that end what starts a found etcd, and start it again. `$adopted` is the directory where its files are kept, `$tool_kind` and `$tool`
 # tell what it is: the name of a unit, or the path of a static Pod's manifest. Each can run again after an interruption.
 
-units=/etc/systemd/system
+. ./previous-unit.sh
 end_previous() { # the process that must end
   case $tool_kind in
-  unit)
-    ! systemctl is-enabled -q "$tool" 2>/dev/null || : >"$adopted/enabled"
-    systemctl disable "$tool" >/dev/null 2>&1 || :
-    systemctl stop "$tool" || return 1
-    # A unit of our own directory can be masked only after its file has left it. Then no package and no other tool can start it.
-    if [ -f "$units/$tool" ] && [ ! -L "$units/$tool" ]; then mv -- "$units/$tool" "$adopted/unit"; fi
-    if [ -d "$units/$tool.d" ]; then mv -- "$units/$tool.d" "$adopted/unit.d"; fi
-    systemctl mask "$tool" >/dev/null 2>&1 && systemctl daemon-reload ;;
+  unit) end_unit || return 1 ;;
   manifest)
     if [ -e "$tool" ]; then mv -- "$tool" "$adopted/manifest"; fi ;;
   *) return 1 ;;
@@ -26,15 +19,7 @@ end_previous() { # the process that must end
 }
 start_previous() {
   case $tool_kind in
-  unit)
-    systemctl unmask "$tool" >/dev/null 2>&1 || :
-    if [ -e "$adopted/unit" ]; then mv -- "$adopted/unit" "$units/$tool"; fi
-    if [ -e "$adopted/unit.d" ]; then mv -- "$adopted/unit.d" "$units/$tool.d"; fi
-    systemctl daemon-reload
-    [ ! -e "$adopted/enabled" ] || systemctl enable "$tool" >/dev/null 2>&1 || :
-    # A unit of Type=notify is ready only with quorum, so this must not wait for it.
-    systemctl reset-failed "$tool" 2>/dev/null || :
-    systemctl start --no-block "$tool" ;;
+  unit) start_unit ;;
   manifest)
     # The kubelet ignores names that begin with a dot.
     if [ -e "$adopted/manifest" ]; then
@@ -60,6 +45,7 @@ take_data() {
   open_way "$data_dir"; [ -z "$log_dir" ] || open_way "$log_dir"
 }
 give_data_back() {
+  [ -e "$adopted/owners" ] || return 0
   if [ -e "$adopted/log-moved" ]; then
     find "$log_dir/member" -mindepth 1 -maxdepth 1 -exec mv -t "$log_dir" -- {} +
     rmdir "$log_dir/member"; rm -f "$adopted/log-moved"
@@ -99,7 +85,9 @@ return_to_previous() { # seconds
   state 'returning the member to its previous tool'
   stop_waiting
   systemctl disable --now "$unit" >/dev/null 2>&1 || :
+  case $(systemctl show "$unit" -p MainPID) in MainPID=0) ;; *) echo "$unit could not be stopped" >&2; return 1 ;; esac
   give_data_back
-  start_previous
-  await_previous "$1"
+  start_previous || return 1
+  await_previous "$1" || return 1
+  start_lost_units
 }

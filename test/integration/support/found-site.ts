@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AdoptJson } from '../../../src/commands/adopt/report.ts'
-import type { FoundCluster } from '../../found/found.ts'
+import type { FoundCluster, FoundKind } from '../../found/found.ts'
 import { kinds } from '../../found/kinds.ts'
 import type { Clients } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
@@ -15,20 +15,29 @@ export interface FoundSite {
   clients: Clients
   /** Runs the program beside the inventory, with `--json`. */
   run(command: string, ...args: string[]): Promise<Run>
+  /** Lets all later runs use this program, such as an earlier release, or the present one again. */
+  useProgram(program?: string): void
   /** Runs `adopt ADDRESS` for the first host. If it succeeds, the inventory gets the lab's copy of the release. */
   look(...args: string[]): Promise<{ run: Run; answer: AdoptJson | undefined }>
   /** The text of the inventory. */
   inventory(): string
   /** Replaces the value of `binaries`, or removes the key. */
   useBinaries(source?: object): void
+  /** Changes the text of the inventory. */
+  edit(change: (text: string) => string): void
   remove(): void
 }
 
 /** Resets the hosts and sets up a cluster of this kind on them. */
-export async function foundSite(kind: string, hosts: readonly NodeName[]): Promise<FoundSite> {
+export async function foundSite(kind: string | FoundKind, hosts: readonly NodeName[]): Promise<FoundSite> {
   await labReset([...hosts])
-  const found = await kinds[kind]?.build(hosts)
-  if (found === undefined) throw new Error(`test/found has no kind ${kind}`)
+  const found = await (typeof kind === 'string' ? kinds[kind] : kind)?.build(hosts)
+  if (found === undefined) throw new Error(`test/found has no kind ${JSON.stringify(kind)}`)
+  return siteOf(found, hosts)
+}
+
+/** The controller for a cluster that already runs on the hosts. */
+export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSite {
   const folder = mkdtempSync(join(tmpdir(), 'adopt-'))
   const file = join(folder, 'inventory.ts')
   mkdirSync(join(folder, '.ssh'))
@@ -41,17 +50,26 @@ export async function foundSite(kind: string, hosts: readonly NodeName[]): Promi
     no_proxy: undefined,
   }
   const env = { ...offline, HOME: folder, XDG_STATE_HOME: join(folder, 'state'), SSH_AUTH_SOCK: undefined }
+  let program: string | undefined
   const run: FoundSite['run'] = (command, ...args) =>
-    runEtcdDeploy([...command.split(' '), ...args, '--json'], { cwd: folder, env, timeoutMs: 400_000 })
+    runEtcdDeploy([...command.split(' '), ...args, '--json'], {
+      cwd: folder,
+      env,
+      timeoutMs: 400_000,
+      ...(program && { program }),
+    })
   const inventory = (): string => readFileSync(file, 'utf8')
   return {
     found,
     clients: clientsOf(found, hosts),
     run,
+    useProgram: (path) => void (program = path),
     async look(...args) {
+      rmSync(file, { force: true })
       const ended = await run('adopt', labHost(hosts[0] ?? 'node1').address, '--key', stateFiles.key, ...args)
       if (ended.code !== 0) return { run: ended, answer: undefined }
       const answer = JSON.parse(ended.stdout) as AdoptJson
+      if (args.includes('--binaries')) return { run: ended, answer }
       const version = answer.members[0]?.version ?? ''
       // The hosts of the lab cannot download etcd's releases.
       const { tarball } = await oneRelease(version)
@@ -63,6 +81,7 @@ export async function foundSite(kind: string, hosts: readonly NodeName[]): Promi
       return { run: ended, answer }
     },
     inventory,
+    edit: (change) => writeFileSync(file, change(inventory())),
     useBinaries: (source) =>
       writeFileSync(
         file,

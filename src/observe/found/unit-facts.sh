@@ -1,0 +1,48 @@
+# Functions of find-etcd.sh that describe the unit in which an etcd runs.
+
+. ./related-units.sh
+control_group_of() { sed -n 's/^\([0-9]*:name=systemd\|0:\):\(.*\)$/\2/p' "$1/cgroup" 2>/dev/null | head -n 1; }
+property() { systemctl show "$1" -p "$2" 2>/dev/null | sed 's/^[^=]*=//'; }
+# The unit of a script that runs this etcd in a container of the same name, as kubespray does.
+wrapper_of() {
+  name=$(lines_of "$process/environ" | sed -n 's/^ETCD_NAME=//p')
+  for unit in $(systemctl list-units --plain --no-legend --state=active 'etcd*.service' 2>/dev/null | sed 's/ .*//'); do
+    script=$(systemctl show "$unit" -p ExecStart | sed -n 's/.*{ path=\([^ ;]*\).*/\1/p')
+    if [ "$name" ] && grep -qsE -- "--name[= ]$name( |\$)" "$script"; then echo "$unit"; return; fi
+  done
+}
+unit_facts() { # name of a unit, its control group
+  echo "unit $1"
+  systemctl show "$1" -p UnitFileState -p Type -p MainPID 2>/dev/null | sed 's/=/ /'
+  fragment=$(property "$1" FragmentPath)
+  [ ! -s "$fragment" ] || echo "FragmentPath $fragment"
+  systemctl cat "$1" 2>/dev/null | sed -nE '
+    s/^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice)=./tuning &/p
+    /^LimitNOFILE=65536$/d
+    s/^(LimitNOFILE|IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=./tuning &/p'
+  # Only the programs are printed, because their arguments may contain a password.
+  systemctl show "$1" -p ExecStartPre -p ExecStartPost -p ExecStopPost 2>/dev/null | sed -n 's/^\([A-Za-z]*\)={ path=\([^ ;]*\).*/hook \1=\2/p'
+  related_units "$1" | sed 's/^/related /'
+  tasks_in "$2"
+}
+# Prints "task PID PARENT PROGRAM NAME" for each process of a control group.
+tasks_in() {
+  [ "$1" ] || return 0
+  # shellcheck disable=SC2013 # Paths without spaces
+  for task in $(grep -lsF -- ":$1" /proc/[0-9]*/cgroup | head -n 200); do
+    task=${task%/cgroup}
+    case $(control_group_of "$task") in "$1" | "$1"/*) ;; *) continue ;; esac
+    # A process that has ended has no arguments.
+    first=$(lines_of "$task/cmdline" | head -n 1)
+    [ "$first" ] || continue
+    first=${first%% *}
+    echo "task ${task#/proc/} $(sed -n 's/^PPid:[[:space:]]*//p' "$task/status" 2>/dev/null) ${first##*/} $(cat "$task/comm" 2>/dev/null)"
+  done
+}
+# The variables that a unit would give to a new process.
+environment_of_unit() {
+  property "$1" Environment | tr ' ' '\n' | tr -d '"'
+  systemctl show "$1" -p EnvironmentFiles -p EnvironmentFile 2>/dev/null | sed 's/^[^=]*=//; s/ (ignore_errors=.*//' | while read -r file; do
+    sed -n "s/^[[:space:]]*\(ETCD_[A-Z0-9_]*=\)[\"']\{0,1\}\([^\"']*\).*/\1\2/p" "$file" 2>/dev/null || :
+  done
+}
