@@ -30,7 +30,8 @@ read_found() {
   { read -r _; read -r found_pid; read -r found_etcdctl; read -r found_url; read -r found_ca; read -r found_cert; read -r found_key; } <<FOUND
 $found
 FOUND
-  [ -e "/proc/$found_pid/exe" ] || return 0
+  # A process that has ended has no arguments. Its other files may be closed even to root.
+  grep -qsa . "/proc/$found_pid/cmdline" || return 0
   active=active sub=running pid=$found_pid etcdctl=$found_etcdctl
 }
 # systemd 219 has no NRestarts. The first process after a job is no restart.
@@ -66,9 +67,12 @@ point_to_member() { # uses the process that read_unit has found last
 }
 point_to() {
   export ETCDCTL_ENDPOINTS="$1"
+  unset ETCDCTL_INSECURE_TRANSPORT ETCDCTL_INSECURE_SKIP_TLS_VERIFY
   case $ETCDCTL_ENDPOINTS in
   https:*)
     export ETCDCTL_CACERT="$admin_ca" ETCDCTL_CERT="$admin_cert" ETCDCTL_KEY="$admin_key"
+    # The host of a found member may have no CA that verifies it, as with auto-tls.
+    [ "$admin_ca" ] || export ETCDCTL_INSECURE_TRANSPORT=false ETCDCTL_INSECURE_SKIP_TLS_VERIFY=true
     # A member that was found may accept clients without a certificate.
     [ "$admin_cert" ] || unset ETCDCTL_CERT ETCDCTL_KEY ;;
   *) unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY ;;

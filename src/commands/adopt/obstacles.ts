@@ -1,8 +1,8 @@
-import { starterText } from '../../etcd/found/member.ts'
+import { hostObstacles } from './host-obstacles.ts'
 import { placeIn } from '../../etcd/urls.ts'
 import { atLeast } from '../../etcd/versions.ts'
-import { caKeyOf, caOf, clientCertificates } from '../../observe/found/access.ts'
-import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
+import { caKeyOf, clientCertificates } from '../../observe/found/access.ts'
+import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { versionOf, type Survey, type SurveyedMember } from './survey.ts'
 
 /** A fact that a conversion cannot cope with, and how to change it. */
@@ -13,7 +13,11 @@ export interface Obstacle {
 }
 
 export function obstaclesTo(survey: Survey, now: Date): Obstacle[] {
-  return [...survey.members.flatMap((member) => ofMember(member, survey, now)), ...ofCluster(survey)]
+  return [
+    ...survey.members.flatMap((member) => ofMember(member, survey, now)),
+    ...hostObstacles(survey),
+    ...ofCluster(survey),
+  ]
 }
 
 function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[] {
@@ -25,14 +29,8 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
       `its host is not known: ${error?.message ?? 'no address'}`,
       `if SSH uses another address than ${address}: add --nodes ${name}=ADDRESS; if the member is dead: etcd-deploy member remove ${name}`,
     )
-  const { settings, starter } = etcd
+  const { settings } = etcd
   return [
-    ...(['pod', 'container', 'unknown'].includes(starter.kind)
-      ? found(
-          `it runs ${starterText(starter)}, which etcd-deploy cannot end and give back`,
-          'move its data to a new cluster instead: docs/adopt.md#by-snapshot',
-        )
-      : []),
     ...(etcd.isDeleted
       ? found('its data was deleted while it runs', 'save a snapshot now: etcd-deploy snapshot save FILE')
       : []),
@@ -55,7 +53,6 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
         )
       : []),
     ...portsOf(etcd, found),
-    ...tlsOf(etcd, survey.members.length === 1, found),
     ...(survey.isAuthOn &&
     clientCertificates(etcd, now)[0]?.cert.chain[0]?.name.cn !== 'root' &&
     !survey.members.some((each) => each.etcd !== undefined && caKeyOf(each.etcd) !== undefined)
@@ -82,30 +79,6 @@ function portsOf({ settings }: FoundEtcd, found: Found): Obstacle[] {
     `it serves clients on the ports ${[...ports].join(' and ')}, and the inventory has one`,
     'let all clients use one port, and remove the other from listen-client-urls',
   )
-}
-
-function tlsOf(etcd: FoundEtcd, isAlone: boolean, found: Found): Obstacle[] {
-  const { settings } = etcd
-  const clients = (settings['listen-client-urls'] ?? 'http:').includes('https:')
-  const peers = (settings['listen-peer-urls'] ?? 'http:').includes('https:')
-  if (settings['auto-tls'] === 'true' || settings['peer-auto-tls'] === 'true')
-    return found('it creates its certificates itself (auto-tls)', 'give it certificates of one CA first')
-  // A member without peers gets TLS for them, too.
-  if (clients !== peers && !(clients && isAlone))
-    return found(
-      `it uses TLS only for its ${clients ? 'clients' : 'peers'}`,
-      'use TLS for both, or for none; afterwards etcd-deploy tls enable does it without downtime',
-    )
-  if (!clients) return []
-  const [server, peer] = ['cert-file', peers ? 'peer-cert-file' : 'cert-file'].map(
-    (flag) => certificateAt(etcd, fileOf(etcd, flag))?.chain[0],
-  )
-  if (server === undefined || peer === undefined)
-    return found('its certificates cannot be read', 'check the paths in its settings (cert-file, peer-cert-file)')
-  const [one, other] = [server, peer].map((leaf) => caOf(etcd, leaf)?.chain.find(({ isCa }) => isCa)?.fingerprint)
-  return one === other
-    ? []
-    : found('clients and peers use different CAs', 'let members trust one CA for both before the conversion')
 }
 
 function ofCluster({ members, v2Keys }: Survey): Obstacle[] {

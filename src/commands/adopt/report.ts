@@ -18,6 +18,8 @@ export interface AdoptJson {
   auth: boolean
   /** True if the cluster has keys of the v2 API. */
   v2Keys: boolean
+  /** What `status` and `snapshot save` still lack, such as credentials. */
+  needs?: { member: string; message: string; next: string }[]
   /** What stands in the way of `adopt --convert`. */
   obstacles: { member: string; message: string; next: string }[]
 }

@@ -16,7 +16,7 @@ test.each<[RegExp, SurveyedMember]>([
   [/its data was deleted/, found(1, {}, { isDeleted: true, data: undefined })],
   [/does not have its data directory/, found(1, {}, { data: undefined })],
   [/ports 2379 and 4001/, found(1, { 'listen-client-urls': 'http://10.0.0.1:2379,http://10.0.0.1:4001' })],
-  [/auto-tls/, found(1, { 'auto-tls': 'true' })],
+  [/auto-tls/, found(1, { 'auto-tls': 'true', 'listen-client-urls': 'https://10.0.0.1:2379' })],
   [/TLS only for its peers/, found(1, { 'listen-peer-urls': 'https://10.0.0.1:2380' })],
   [/certificates cannot be read/, found(1, { 'listen-peer-urls': 'https:', 'listen-client-urls': 'https:' })],
   [/force-new-cluster/, found(1, { 'force-new-cluster': 'true' })],
