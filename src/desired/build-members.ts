@@ -17,6 +17,8 @@ import {
   testTimer,
 } from './backup-texts.ts'
 import type { Secret } from '../secret.ts'
+import { memberLeafName } from './certificate-names.ts'
+import { dialedName } from './local-dial.ts'
 import { bytesContent, textFile, type FileWant } from './file.ts'
 import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
@@ -67,17 +69,19 @@ function memberWanted(
   }
   const env = (state: 'new' | 'existing') =>
     memberEnv(cluster, node, { state, token: formation.token, architecture, trust, ...started })
+  const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)
+  const local = dialed === undefined || cluster.tls.mode === 'off' ? node : { ...node, dialed }
   const readable = { mode: 0o640, owner: 'root', group: cluster.service.group }
   const now = env(formation.kind === 'formed' ? 'existing' : 'new')
   return {
     node,
     binaries: brought === undefined ? missingBinaries(cluster, host) : (brought.get(architecture) ?? []),
     certificates: certificateFiles(cluster, node, store, due),
-    wrapper: textFile(at.wrapper, etcdctlWrapper(cluster, node), { mode: 0o755, owner: 'root', group: 'root' }),
+    wrapper: textFile(at.wrapper, etcdctlWrapper(cluster, local), { mode: 0o755, owner: 'root', group: 'root' }),
     env: textFile(at.env, now.text, readable),
     envOnceFormed: textFile(at.env, env('existing').text, readable),
     unit: textFile(at.unit, unit, { mode: 0o644, owner: 'root', group: 'root' }),
-    backup: backupFiles(cluster, node, secrets),
+    backup: backupFiles(cluster, local, secrets),
     environment: now.environment,
   }
 }

@@ -1,13 +1,14 @@
-import { isIPv6 } from 'node:net'
-
-import { localClientAddress, isWildcard } from '../etcd/urls.ts'
+import { isWildcard, listensOf } from '../etcd/urls.ts'
 import { layoutOf } from '../etcd/layout.ts'
+import { isAddress } from '../inventory/address.ts'
 import type { Cluster, Endpoints, Node } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
 import { bundleOf } from '../pki/certificate.ts'
 import type { LeafRequest } from '../pki/leaf.ts'
 import { sansOf } from '../pki/sans.ts'
 import type { PkiStore, StoredLeaf } from '../pki/store.ts'
+import { admittingNames, peerCommonName } from './allowed-names.ts'
+import { dialLine } from './local-dial.ts'
 import { bytesContent, type FileWant } from './file.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { sourceAddresses, sourcesTowards } from '../observe/certificate-addresses.ts'
@@ -28,20 +29,25 @@ export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, Reache
   const common = { subject: tls.subject, key: tls.key, days: tls.leafDays }
   const members = memberIdentities(cluster, hosts).flatMap(({ name, cn, names, needed }) => {
     const spare = spareNames(names, needed)
-    return (['server', 'peer'] as const).map((kind) => ({ ...common, ...sansOf(names), kind, name, cn, spare }))
+    return (['server', 'peer'] as const).map((kind) => {
+      // etcd's gateway connects to the client port with the server certificate.
+      const all = [...names, ...admittingNames(cluster, kind === 'peer' ? 'peer' : 'client', names)]
+      return { ...common, ...sansOf(all), kind, name, cn: kind === 'peer' ? peerCommonName(cluster, cn) : cn, spare }
+    })
   })
+  const clientNames = sansOf(admittingNames(cluster, 'client', []))
   const clients = Object.entries(tls.clients).map(([name, { cn, days, ...subject }]) => {
     return {
       ...common,
       subject: { ...tls.subject, ...subject },
-      ...sansOf([]),
+      ...clientNames,
       kind: 'client' as const,
       name,
       cn,
       days: days ?? tls.leafDays,
     }
   })
-  return [...members, { ...common, ...sansOf([]), kind: 'client', name: adminName, cn: 'root' }, ...clients]
+  return [...members, { ...common, ...clientNames, kind: 'client', name: adminName, cn: 'root' }, ...clients]
 }
 
 function spareNames(names: readonly string[], needed: readonly string[]): string[] {
@@ -90,7 +96,7 @@ export function neededNames(cluster: Cluster, node: Node, host: Pick<ReachedHost
     ...node.sans,
     ...cluster.tls.sans,
   ]
-  return [...new Set(names)].filter((name) => !isWildcard(name))
+  return certifiable(cluster, names)
 }
 
 /** Returns all names that can lead to a member, and all addresses from which it can connect to peers. */
@@ -107,11 +113,15 @@ function memberNames(cluster: Cluster, node: Node, host: ReachedHost): string[] 
     ...node.sans,
     ...cluster.tls.sans,
   ]
-  return [...new Set(names)].filter((name) => !isWildcard(name))
+  return certifiable(cluster, names)
+}
+
+function certifiable({ tls }: Cluster, names: readonly string[]): string[] {
+  return [...new Set(names)].filter((name) => !(tls.ipAddresses === false ? isAddress(name) : isWildcard(name)))
 }
 
 function endpointNames({ peer, client }: Endpoints): string[] {
-  return [peer.address, peer.listen, client.address, client.listen, ...client.advertise]
+  return [peer.address, ...listensOf(peer), client.address, ...listensOf(client), ...client.advertise]
 }
 
 /**
@@ -151,7 +161,7 @@ export function certificateFiles(
   const crl = store?.crl() ?? standIn('revocation list')
   const name = memberLeafName(cluster, node.name)
   const members = { mode: 0o600, owner: user, group }
-  const dialed = dialLine(node, leaf(name, 'server'))
+  const dialed = dialLine(node, leaf(name, 'server')?.certificate)
   const admin = pair('admin certificate', leaf(adminName, 'client'), [at.adminCert, at.adminKey], [admins, admins])
   return [
     {
@@ -170,16 +180,6 @@ export function certificateFiles(
       files: [certificate(at.adminCa, Buffer.concat([Buffer.from(dialed), trust.client]), admins), ...admin.files],
     },
   ]
-}
-
-/**
- * Returns the first line of the CA bundle for `etcdctl` on a member's host. Normally it is empty, and `etcdctl` connects to the loopback
- * address. If the server certificate does not contain that address, the line contains another one. `use-member.sh` reads it.
- */
-function dialLine(node: Node, server: StoredLeaf | undefined): string {
-  if (server === undefined || server.certificate.ipAddresses.includes(localClientAddress(node))) return ''
-  const { address } = node.client
-  return `# etcdctl dials ${isIPv6(address) ? `[${address}]` : address}\n`
 }
 
 export function trustBundles(store: PkiStore | undefined): { client: Uint8Array; peer: Uint8Array } {

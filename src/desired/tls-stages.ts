@@ -1,4 +1,5 @@
 import type { Stage, Step } from '../engine/playbook.ts'
+import { isLoopback, placeIn } from '../etcd/urls.ts'
 import type { Cluster, Tls } from '../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import type { DesiredState } from './state.ts'
@@ -46,7 +47,14 @@ interface Listens {
 const reaches: Record<TlsTarget, (listens: Listens) => boolean> = {
   'both for clients': ({ clients }) => clients.some(isHttps),
   'TLS between members': ({ clients, peers }) => clients.some(isHttps) && peers.length > 0 && peers.every(isHttps),
-  'TLS alone': ({ clients, peers }) => [...clients, ...peers].every(isHttps) && clients.length > 0 && peers.length > 0,
+  'TLS alone': ({ clients, peers }) => peers.every(isHttps) && hasOnlyTls(clients) && peers.length > 0,
+}
+
+/** `client.loopback: 'http'` keeps http on loopback, but no address serves both any longer. */
+function hasOnlyTls(clients: readonly string[]): boolean {
+  const staysPlain = (url: string): boolean =>
+    isLoopback(placeIn(url)?.address ?? '') && !clients.includes(url.replace('http:', 'https:'))
+  return clients.some(isHttps) && clients.every((url) => isHttps(url) || staysPlain(url))
 }
 
 function listens({ process }: ReachedHost): Listens {

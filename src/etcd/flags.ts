@@ -70,7 +70,7 @@ export function isSince(releases: readonly string[], version: string): boolean {
 
 const certificates =
   'etcd-deploy issues and installs the certificates: see `tls`; for a CA that you have: etcd-deploy certs import-ca'
-const revocation = 'etcd-deploy installs the revocation lists from `tls.pki`'
+const revocation = 'etcd-deploy installs the revocation lists from `tls.pki`; to add serial numbers, set `tls.revoked`'
 const tlsMode = 'set `tls.mode` instead'
 const ownTls =
   'etcd would create its own certificate, which clients cannot verify; `tls` gives every member a valid one'
@@ -114,13 +114,13 @@ export const flags = {
   'listen-peer-urls': {
     since: '3.3',
     type: 'list',
-    owned: 'set `nodes.NAME.peer: {listen, port}` instead: one address (0.0.0.0 for all) and one port',
+    owned: 'set `nodes.NAME.peer: {listen, port}` instead: addresses (0.0.0.0 for all) and one port',
     portOf: 'peer',
   },
   'listen-client-urls': {
     since: '3.3',
     type: 'list',
-    owned: 'set `nodes.NAME.client: {listen, port}` instead: one address (0.0.0.0 for all) and one port',
+    owned: 'set `nodes.NAME.client: {listen, loopback, port}` instead: addresses (0.0.0.0 for all) and one port',
     portOf: 'client',
   },
   'listen-client-http-urls': { since: ['3.4.25', '3.5.8'], type: 'list', owned: httpUrl },
@@ -152,7 +152,7 @@ export const flags = {
   'ca-file': { since: '3.3', until: '3.3', type: 'string', owned: certificates },
   'trusted-ca-file': { since: '3.3', type: 'string', owned: certificates },
   'client-crl-file': { since: '3.3', type: 'string', owned: revocation },
-  'client-cert-auth': { since: '3.3', type: 'bool', owned: tlsMode },
+  'client-cert-auth': { since: '3.3', type: 'bool', owned: 'set `tls.mode` and `tls.clientCertAuth` instead' },
   'peer-cert-file': { since: '3.3', type: 'string', owned: certificates },
   'peer-key-file': { since: '3.3', type: 'string', owned: certificates },
   'peer-client-cert-file': { since: '3.5', type: 'string', owned: certificates },

@@ -1,5 +1,5 @@
-import type { Node } from '../inventory/model.ts'
-import { placeIn } from './urls.ts'
+import type { Node, PeerEndpoint } from '../inventory/model.ts'
+import { listensOf, placeIn } from './urls.ts'
 
 export interface Listener {
   what: 'client' | 'peer' | 'metrics'
@@ -8,8 +8,8 @@ export interface Listener {
 }
 
 interface Listening {
-  client: Pick<Listener, 'listen' | 'port'>
-  peer: Pick<Listener, 'listen' | 'port'>
+  client: Omit<PeerEndpoint, 'address'>
+  peer: Omit<PeerEndpoint, 'address'>
   settings?: Node['settings']
 }
 
@@ -17,8 +17,8 @@ interface Listening {
 export function listenersOf({ client, peer, settings = {} }: Listening): Listener[] {
   const metrics = (settings['listen-metrics-urls'] ?? '').split(',').flatMap((url) => placeIn(url) ?? [])
   return [
-    { what: 'client', listen: client.listen, port: client.port },
-    { what: 'peer', listen: peer.listen, port: peer.port },
+    ...listensOf(client).map((listen): Listener => ({ what: 'client', listen, port: client.port })),
+    ...listensOf(peer).map((listen): Listener => ({ what: 'peer', listen, port: peer.port })),
     ...metrics.map(({ address, port }): Listener => {
       return { what: 'metrics', listen: address === 'localhost' ? '127.0.0.1' : address, port }
     }),

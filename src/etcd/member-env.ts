@@ -76,8 +76,7 @@ function certificateVariables(cluster: Cluster): Record<string, string> {
     ETCD_KEY_FILE: at.serverKey,
     // Since 3.4, etcd requires client certificates if a trusted CA is set, so the mode `server` sets none.
     ...(mode === 'mutual' && {
-      ETCD_TRUSTED_CA_FILE: at.clientCa,
-      ETCD_CLIENT_CERT_AUTH: 'true',
+      ...clientTrust(cluster),
       ETCD_CLIENT_CRL_FILE: at.clientCrl,
     }),
     ETCD_PEER_CERT_FILE: at.peerCert,
@@ -86,6 +85,13 @@ function certificateVariables(cluster: Cluster): Record<string, string> {
     ETCD_PEER_CLIENT_CERT_AUTH: 'true',
     ETCD_PEER_CRL_FILE: at.peerCrl,
   }
+}
+
+/** Without `client-cert-auth`, etcd 3.3 demands certificates only for the older flag `ca-file`. */
+function clientTrust(cluster: Cluster): Record<string, string> {
+  const { clientCa } = layoutOf(cluster)
+  if (cluster.tls.clientCertAuth !== false) return { ETCD_TRUSTED_CA_FILE: clientCa, ETCD_CLIENT_CERT_AUTH: 'true' }
+  return minorSeries(cluster.version) === '3.3' ? { ETCD_CA_FILE: clientCa } : { ETCD_TRUSTED_CA_FILE: clientCa }
 }
 
 /** Replaces harmful defaults of etcd. Settings of the inventory override these values. */

@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net'
 
-import type { Cluster, Endpoints, Node } from '../inventory/model.ts'
+import type { ClientEndpoint, Cluster, Endpoints, Node } from '../inventory/model.ts'
 
 /** URLs need brackets around IPv6 addresses: `https://[fd00::1]:2379`. */
 function url(scheme: 'http' | 'https', address: string, port: number): string {
@@ -21,28 +21,46 @@ export function formerPeerUrl(cluster: Cluster, { peer }: Endpoints): string {
 }
 
 export function clientUrls(cluster: Cluster, node: Node): string[] {
-  return node.client.advertise.map((address) => url(clientScheme(cluster), address, node.client.port))
+  return node.client.advertise.map((address) => url(schemeAt(cluster, node, address), address, node.client.port))
 }
 
-/** Returns the URL for programs on the member's own host: every member also listens on loopback. */
+/** Returns the URL for programs on the member's own host. */
 export function localClientUrl(cluster: Cluster, node: Node): string {
-  return url(clientScheme(cluster), localClientAddress(node), node.client.port)
+  return url(clientScheme(cluster), node.dialed ?? localClientAddress(node), node.client.port)
 }
 
+/** Prefers loopback, unless the member has no TLS there: a client without a certificate is not etcd's user root. */
 export function localClientAddress({ client }: Node): string {
-  return loopbackFor(client.listen)
+  const local = clientAddresses(client).find((address) => isLoopback(address) || isWildcard(address))
+  if (local === undefined || client.loopback === 'http') return client.listen
+  if (isLoopback(local)) return local
+  // A socket on `::` does not accept IPv4 if the host sets bindv6only, but it always accepts ::1.
+  return local === '::' ? '::1' : '127.0.0.1'
 }
 
-export function listenPeerUrls(cluster: Cluster, node: Node): string[] {
-  return [url(peerScheme(cluster), node.peer.listen, node.peer.port)]
+export function listenPeerUrls(cluster: Cluster, { peer }: Node): string[] {
+  return listensOf(peer).map((address) => url(peerScheme(cluster), address, peer.port))
 }
 
 export function listenClientUrls(cluster: Cluster, node: Node): string[] {
-  const { listen, port } = node.client
-  const addresses = isWildcard(listen) || isLoopback(listen) ? [listen] : [listen, loopbackFor(listen)]
+  const { client } = node
+  const addresses = clientAddresses(client)
   // A client port can serve http and https at the same time, a peer port cannot.
-  const schemes = cluster.tls.plain?.clients === true ? (['http', 'https'] as const) : [clientScheme(cluster)]
-  return schemes.flatMap((scheme) => addresses.map((address) => url(scheme, address, port)))
+  if (cluster.tls.plain?.clients === true)
+    return (['http', 'https'] as const).flatMap((scheme) => addresses.map((each) => url(scheme, each, client.port)))
+  return addresses.map((address) => url(schemeAt(cluster, node, address), address, client.port))
+}
+
+/** The addresses that the inventory names in `listen`. */
+export function listensOf({ listen, alsoListen = [] }: Pick<ClientEndpoint, 'listen' | 'alsoListen'>): string[] {
+  return [listen, ...alsoListen]
+}
+
+/** All addresses on which the member listens for clients. */
+export function clientAddresses(client: Pick<ClientEndpoint, 'listen' | 'alsoListen' | 'loopback'>): string[] {
+  const named = listensOf(client)
+  const addsNone = client.loopback === false || named.some((address) => isWildcard(address) || isLoopback(address))
+  return addsNone ? named : [...named, '127.0.0.1']
 }
 
 /** Returns undefined if the text is no URL. */
@@ -66,10 +84,9 @@ function clientScheme({ tls }: Cluster): 'http' | 'https' {
   return tls.mode === 'off' || tls.plain?.clients === true ? 'http' : 'https'
 }
 
-function loopbackFor(listen: string): string {
-  if (isLoopback(listen)) return listen
-  // A socket on `::` does not accept IPv4 if the host sets bindv6only, but it always accepts ::1.
-  return listen === '::' ? '::1' : '127.0.0.1'
+function schemeAt(cluster: Cluster, { client }: Node, address: string): 'http' | 'https' {
+  const isPlain = client.loopback === 'http' && (isLoopback(address) || address === 'localhost')
+  return isPlain ? 'http' : clientScheme(cluster)
 }
 
 export function isWildcard(address: string): boolean {

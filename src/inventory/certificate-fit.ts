@@ -1,7 +1,10 @@
+import { allowedByAll, allowedNameFlags } from '../etcd/allowed-names.ts'
 import { checkSettings } from '../etcd/settings.ts'
 import { checkVersion } from '../etcd/versions.ts'
+import { sanProblem } from './address.ts'
 import type { Inventory } from './define.ts'
 import type { Problem } from './describe.ts'
+import { subjectProblem } from './names.ts'
 import type { Partly } from './partly.ts'
 
 type Values = Readonly<Record<string, string>>
@@ -21,13 +24,12 @@ interface Misfit {
 export function certificateFitProblems(inventory: Parts): Problem[] {
   const checked = checkVersion(inventory.version)
   if ('message' in checked || inventory.tls?.mode === 'off') return []
-  const found = Object.entries(inventory.nodes ?? {}).flatMap(([name, node]) => {
+  const nodes = Object.entries(inventory.nodes ?? {}).map(([name, node]) => {
     const { values } = checkSettings({ ...inventory.settings, ...node?.settings }, checked.version)
-    const misfits = [
-      ...commonNames(name, values, inventory),
-      ...clientHostNames(values, inventory),
-      ...cipherSuites(values, inventory),
-    ]
+    return { name, node, settings: values }
+  })
+  const found = nodes.flatMap(({ name, node, settings }) => {
+    const misfits = [...allowedNames(settings, nodes), ...cipherSuites(settings, inventory)]
     return misfits.map(({ key, reason, next }): [string, Problem] => {
       const isOwn = Object.hasOwn(node?.settings ?? {}, key)
       const path = isOwn ? ['nodes', name, 'settings', key] : ['settings', key]
@@ -38,32 +40,16 @@ export function certificateFitProblems(inventory: Parts): Problem[] {
   return [...new Map(found.toReversed()).values()].toReversed()
 }
 
-function commonNames(own: string, values: Values, { cluster = '', nodes = {}, tls }: Parts): Misfit[] {
-  const key = 'peer-cert-allowed-cn'
-  const allowed = items(values[key])
-  const peers = Object.keys(nodes).filter((name) => name !== own)
-  const names = tls?.certificates === 'shared' ? peers.map(() => cluster) : peers
-  const missing = allowed.length === 0 ? undefined : names.find((name) => !allowed.includes(name))
-  if (missing === undefined) return []
-  return [
-    {
-      key,
-      reason: `members would reject each other, because the common name in a member's certificate is its own name, such as ${missing}`,
-      next: 'leave it out: only members have certificates of the CA for peers',
-    },
-  ]
-}
-
-function clientHostNames(values: Values, { tls }: Parts): Misfit[] {
-  const key = 'client-cert-allowed-hostname'
-  if (values[key] === undefined || tls?.mode === 'server') return []
-  return [
-    {
-      key,
-      reason: 'members would reject etcdctl and etcd-deploy, because the client certificates contain no host name',
-      next: "leave it out; to limit what a client may do, use etcd's authentication",
-    },
-  ]
+/** etcd-deploy puts an allowed name into the certificates, so there must be one that all members admit and that a certificate can contain. */
+function allowedNames(values: Values, all: readonly { settings: Values }[]): Misfit[] {
+  return allowedNameFlags.flatMap((key) => {
+    if (values[key] === undefined) return []
+    const [name] = allowedByAll(all, key) ?? []
+    if (name === undefined)
+      return [{ key, reason: 'no name is allowed by all members', next: 'set the same names for all members' }]
+    const reason = key === 'peer-cert-allowed-cn' ? subjectProblem(64)(name) : sanProblem(name)
+    return reason === undefined ? [] : [{ key, reason, next: 'begin with a name that a certificate can contain' }]
+  })
 }
 
 function cipherSuites(values: Values, { tls }: Parts): Misfit[] {

@@ -74,6 +74,7 @@ function memberNode(name: string, node: NodeOptions, all: Inventory, timeouts: T
     timeouts: timeoutsOf({ ...timeouts, ...own }),
     settings: checkSettings({ ...all.settings, ...node.settings }, all.version).values,
     ...nodePaths(node),
+    ...(node.paths?.found !== undefined && { foundData: canonicalPath(node.paths.found) }),
   }
 }
 
@@ -110,6 +111,9 @@ function sourceOf(source: BinariesSource, at: Surroundings): BinarySource {
 function tlsOf(tls: NonNullable<Inventory['tls']>): Tls {
   return {
     mode: tls.mode ?? 'mutual',
+    ...(tls.clientCertAuth === false && { clientCertAuth: false }),
+    ...(tls.ipAddresses === false && { ipAddresses: false }),
+    ...(tls.revoked !== undefined && { revoked: tls.revoked }),
     key: tls.key ?? 'ecdsa-p256',
     subject: tls.subject ?? {},
     sans: (tls.sans ?? []).map(canonicalAddress),

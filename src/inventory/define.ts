@@ -69,8 +69,8 @@ export interface PeerOptions {
   address?: string
   /** Default: 2380. */
   port?: number
-  /** IP address in `--listen-peer-urls`. Default: `address`, or `0.0.0.0` if that is a DNS name. */
-  listen?: string
+  /** IP addresses in `--listen-peer-urls`. Default: `address`; `127.0.0.1` for `localhost`, and `0.0.0.0` for other DNS names. */
+  listen?: string | string[]
 }
 
 export interface ClientOptions {
@@ -78,8 +78,10 @@ export interface ClientOptions {
   address?: string
   /** Default: 2379. */
   port?: number
-  /** IP address in `--listen-client-urls`; loopback is always added. Default: `address`, or `0.0.0.0` if that is a DNS name. */
-  listen?: string
+  /** IP addresses in `--listen-client-urls`. Default: `address`; `127.0.0.1` for `localhost`, and `0.0.0.0` for other DNS names. */
+  listen?: string | string[]
+  /** `true`: also listen on 127.0.0.1 (default); `false`: only on `listen`; `'http'`: on loopback without TLS, for every user of the host. */
+  loopback?: boolean | 'http'
   /** Addresses or DNS names in `--advertise-client-urls`, which etcd gives to clients. Default: `address`. */
   advertise?: string | string[]
 }
@@ -181,6 +183,12 @@ export interface SubjectOptions {
 export interface TlsOptions {
   /** `mutual`: clients need a certificate (default); `server`: they need none; `off`: plain http. */
   mode?: 'mutual' | 'server' | 'off'
+  /** With `mode: 'mutual'`: whether the common name of a client certificate is a user of etcd (`--client-cert-auth`). Default: `true`. */
+  clientCertAuth?: boolean
+  /** `false`: the certificates of members contain only DNS names, so every address of a node must be one. Default: `true`. */
+  ipAddresses?: boolean
+  /** Serial numbers, in hex, of certificates to revoke, also of those that another tool has issued. A revocation is permanent. */
+  revoked?: string[]
   /** Type of every new key. Default: `ecdsa-p256`. */
   key?: 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048' | 'rsa-3072' | 'rsa-4096'
   /** Subject fields of every certificate, the CA included. */
@@ -239,7 +247,10 @@ export interface PathOptions {
 }
 
 /** Each key overrides the same key in the inventory's `paths`. */
-export type NodePathOptions = Pick<PathOptions, 'data' | 'wal'>
+export interface NodePathOptions extends Pick<PathOptions, 'data' | 'wal'> {
+  /** Written by `adopt`: the data directory of the running etcd, if that cannot be `data`. */
+  found?: string
+}
 
 export interface ServiceOptions {
   /** Name of the systemd unit, without `.service`. Default: `etcd`. */

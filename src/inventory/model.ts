@@ -71,6 +71,10 @@ export interface Node {
   settings: Readonly<Record<string, string>>
   /** Directories that replace those of the cluster, if the inventory sets them for this node. */
   paths?: Partial<Pick<Paths, 'data' | 'wal'>>
+  /** The data directory of an etcd that is not converted yet, if the unit of etcd-deploy could not use that directory. */
+  foundData?: string
+  /** Set only while the files of a host are computed: the name to dial there, if the certificate lacks the local address. */
+  dialed?: string
   /** Set only while the address changes: the previous endpoints, and whether the member's certificates still contain them. */
   formerly?: Endpoints & { named: boolean }
   /** Set only by commands that have found its member running as another tool has set it up. */
@@ -89,12 +93,17 @@ export interface PeerEndpoint {
   port: number
   /** IP address that etcd listens on. */
   listen: string
+  /** Further addresses that etcd listens on. Absent if there are none. */
+  alsoListen?: string[]
 }
 
 export interface ClientEndpoint {
   address: string
   port: number
   listen: string
+  alsoListen?: string[]
+  /** Absent: etcd also listens on 127.0.0.1. `http`: it uses no TLS on loopback addresses. */
+  loopback?: false | 'http'
   /** Addresses or DNS names that etcd gives to clients. Default: `[address]`. */
   advertise: string[]
 }
@@ -109,6 +118,12 @@ export type BinarySource =
 
 export interface Tls {
   mode: 'mutual' | 'server' | 'off'
+  /** Present if clients need a certificate, but its common name is no user of etcd. */
+  clientCertAuth?: false
+  /** Present if the certificates of members contain only DNS names. */
+  ipAddresses?: false
+  /** Serial numbers that `pki/` must have revoked. */
+  revoked?: string[]
   /** Set only while TLS is being enabled: which connections still work without it. */
   plain?: { peers: boolean; clients: boolean }
   key: 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048' | 'rsa-3072' | 'rsa-4096'
@@ -149,6 +164,7 @@ export interface CommonPaths extends Paths {
 export interface HostCluster extends Cluster {
   paths: Paths
   commonPaths: CommonPaths
+  foundData?: string | undefined
 }
 
 export interface Service {

@@ -1,6 +1,8 @@
 import { usageError } from '../errors.ts'
+import { listensOf } from '../etcd/urls.ts'
 import { isAddress } from './address.ts'
-import type { Endpoints, NodeName, SshTarget } from './model.ts'
+import { defaultListen } from './endpoint.ts'
+import type { Endpoints, NodeName, PeerEndpoint, SshTarget } from './model.ts'
 
 /** A member whose address, DNS name or port changes. */
 export interface Move {
@@ -48,7 +50,7 @@ export function sameEndpoints(a: Endpoints, b: Endpoints): boolean {
 
 /** Returns all addresses that the member advertises or listens on. */
 export function addressesOf({ peer, client }: Endpoints): string[] {
-  return [...new Set([peer.address, peer.listen, client.address, client.listen, ...client.advertise])]
+  return [...new Set([peer.address, ...listensOf(peer), client.address, ...listensOf(client), ...client.advertise])]
 }
 
 /**
@@ -71,14 +73,21 @@ function endsAt({ host }: SshTarget, { from, to }: Move): readonly string[] {
 }
 
 /** etcd cannot listen on a DNS name: if the new address is one, it listens on all addresses. */
-function replacedIn<T extends { address: string; listen: string }>(end: T, before: string, after: string): T {
-  const listen = isAddress(after) ? after : '0.0.0.0'
+function replacedIn<T extends PeerEndpoint>(end: T, before: string, after: string): T {
+  const listen = defaultListen(after)
   const bindsBefore = end.listen === before || (end.address === before && !isAddress(before) && isAddress(after))
+  const { alsoListen: _, ...rest } = end
+  const all = [
+    ...new Set(listensOf(end).map((each, index) => (each === before || (index === 0 && bindsBefore) ? listen : each))),
+  ]
+  // A socket on all addresses leaves no address for a second one.
+  const [first = listen, ...alsoListen] = all.includes('0.0.0.0') ? ['0.0.0.0'] : all
   return {
-    ...end,
+    ...rest,
     address: end.address === before ? after : end.address,
-    listen: bindsBefore ? listen : end.listen,
-  }
+    listen: first,
+    ...(alsoListen.length > 0 && { alsoListen }),
+  } as T
 }
 
 function clientReplaced(client: Endpoints['client'], before: string, after: string): Endpoints['client'] {
@@ -88,8 +97,8 @@ function clientReplaced(client: Endpoints['client'], before: string, after: stri
 
 function inOrder({ peer, client }: Endpoints): unknown[] {
   return [
-    [peer.address, peer.port, peer.listen],
-    [client.address, client.port, client.listen, client.advertise],
+    [peer.address, peer.port, listensOf(peer)],
+    [client.address, client.port, listensOf(client), client.advertise],
   ]
 }
 

@@ -4,6 +4,7 @@ import { addressProblems } from './address-rules.ts'
 import { backupProblems, backupWarnings } from './backup-rules.ts'
 import { certificateFitProblems } from './certificate-fit.ts'
 import { deliveryProblems } from './delivery-rules.ts'
+import { listenProblems } from './listen-rules.ts'
 import { metricsPortProblems } from './metrics-port.ts'
 import { pathProblems } from './paths/path-rules.ts'
 import type { Partly } from './partly.ts'
@@ -26,6 +27,7 @@ export function judge(inventory: Partly<Inventory>): Verdict {
       ...version.problems,
       ...members.problems,
       ...addressProblems(inventory),
+      ...listenProblems(inventory),
       ...pathProblems(inventory),
       ...sourceProblems(inventory),
       ...backupProblems(inventory),
@@ -111,6 +113,8 @@ export const ownClient = 'admin'
 export const defaultCaYears = 10
 
 function withoutEffect(tls: Partly<NonNullable<Inventory['tls']>>): string[] {
+  if (tls.mode === 'server' && tls.clientCertAuth !== undefined)
+    return ['tls.clientCertAuth has no effect: tls.mode is server, so clients send no certificates']
   if (tls.mode !== 'off') return []
   const idle = Object.keys(tls).filter((key) => key !== 'mode' && key !== 'pki')
   return idle.map((key) => `tls.${key} has no effect: tls.mode is off, so no certificates are issued`)

@@ -24,9 +24,15 @@ const host = text(sshHostProblem)
 const port = whole(1, 65535, 'a port')
 const localPath = text(localPathProblem)
 const hostPath = text(hostPathProblem)
+/** Only compared with the paths of a running etcd, so it may contain any character. */
+const foundPath = text((path) => (path.startsWith('/') ? undefined : hostPathProblem(path)))
 const account = text(accountProblem)
 const sha256 = text((value) => (/^[0-9a-f]{64}$/i.test(value) ? undefined : 'is not a SHA-256: 64 hex digits'))
 const sans = z.array(text(sanProblem))
+const listen = z.union([
+  text(listenProblem),
+  z.array(text(listenProblem)).check(refused((list) => (list.length === 0 ? 'is empty' : undefined))),
+])
 const duration = z.union([z.number(), z.string()]).check(refused(timeoutProblem))
 /** Only checks that values can be printed. settings-rules.ts checks each flag for the version of etcd. */
 const settings = z
@@ -98,14 +104,15 @@ const node = z.strictObject({
     .strictObject({
       address: text(addressProblem).exactOptional(),
       port: port.exactOptional(),
-      listen: text(listenProblem).exactOptional(),
+      listen: listen.exactOptional(),
     })
     .exactOptional(),
   client: z
     .strictObject({
       address: text(addressProblem).exactOptional(),
       port: port.exactOptional(),
-      listen: text(listenProblem).exactOptional(),
+      listen: listen.exactOptional(),
+      loopback: z.union([z.boolean(), z.literal('http')], "write true, false or 'http'").exactOptional(),
       advertise: z
         .union([
           text(addressProblem),
@@ -117,7 +124,9 @@ const node = z.strictObject({
   sans: sans.exactOptional(),
   ssh: nodeSsh.exactOptional(),
   settings: settings.exactOptional(),
-  paths: z.strictObject({ data: hostPath.exactOptional(), wal: hostPath.exactOptional() }).exactOptional(),
+  paths: z
+    .strictObject({ data: hostPath.exactOptional(), wal: hostPath.exactOptional(), found: foundPath.exactOptional() })
+    .exactOptional(),
 })
 
 const binariesSource = z.union(
@@ -181,6 +190,9 @@ const deliver = z.strictObject({
 
 const tls = z.strictObject({
   mode: z.enum(['mutual', 'server', 'off']).exactOptional(),
+  clientCertAuth: z.boolean().exactOptional(),
+  ipAddresses: z.boolean().exactOptional(),
+  revoked: z.array(text(serialProblem)).exactOptional(),
   key: z.enum(['ecdsa-p256', 'ecdsa-p384', 'rsa-2048', 'rsa-3072', 'rsa-4096']).exactOptional(),
   subject: z.strictObject(subject).exactOptional(),
   sans: sans.exactOptional(),
@@ -268,6 +280,11 @@ export const schema = z.strictObject({
   service: service.exactOptional(),
   backup: backup.exactOptional(),
 })
+
+function serialProblem(serial: string): string | undefined {
+  if (/^[\da-f]+(:[\da-f]{2})*$/i.test(serial)) return undefined
+  return `${quoted(serial)} is not a serial number: write it in hex, as openssl x509 -noout -serial prints it`
+}
 
 function refused<T>(problem: (value: T) => string | undefined): z.core.CheckFn<T> {
   return (payload) => {

@@ -31,16 +31,16 @@ export function settingsProblems(inventory: Partly<Inventory>): Verdict {
         .filter((warning) => !common.warnings.includes(warning))
         .map((warning) => `nodes.${name}.settings: ${warning}`),
     )
-    warnings.push(...unevenTiming(name, all, own))
+    warnings.push(...unevenSettings(name, all, own))
   }
   return { problems, warnings }
 }
 
-const timing = ['heartbeat-interval', 'election-timeout']
+const even = ['heartbeat-interval', 'election-timeout', 'quota-backend-bytes']
 
-/** Members with different timing cause needless elections. */
-function unevenTiming(name: string, all: Values, own: Values): string[] {
-  const uneven = timing.filter((flag) => own[flag] !== undefined && own[flag] !== all[flag])
+/** Members with different timing cause needless elections, and the smallest quota stops the writes of all members. */
+function unevenSettings(name: string, all: Values, own: Values): string[] {
+  const uneven = even.filter((flag) => own[flag] !== undefined && own[flag] !== all[flag])
   return uneven.map((flag) => `nodes.${name}.settings.${flag}: should be the same on all members`)
 }
 

@@ -1,3 +1,4 @@
+import { listeningAt } from '../etcd/listening.ts'
 import { placeIn } from '../etcd/urls.ts'
 import { envValues } from '../etcd/env-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
@@ -14,14 +15,14 @@ export function endpointsOn(cluster: Cluster, on: ReachedHost): Endpoints | unde
       .flatMap((url) => placeIn(url) ?? [])
       .map(({ address, port }) => ({ address: canonicalAddress(address), port }))
   const [peer] = places('ETCD_INITIAL_ADVERTISE_PEER_URLS')
-  const [peerListen] = places('ETCD_LISTEN_PEER_URLS')
-  const [clientListen] = places('ETCD_LISTEN_CLIENT_URLS')
+  const peerListen = listeningAt(env['ETCD_LISTEN_PEER_URLS'] ?? '', 'peer')
+  const clientListen = listeningAt(env['ETCD_LISTEN_CLIENT_URLS'] ?? '', 'client')
   const advertise = places('ETCD_ADVERTISE_CLIENT_URLS')
   const [client] = advertise
   if (peer === undefined || peerListen === undefined || clientListen === undefined || client === undefined)
     return undefined
   return {
-    peer: { ...peer, listen: peerListen.address },
-    client: { ...client, listen: clientListen.address, advertise: advertise.map(({ address }) => address) },
+    peer: { ...peer, ...peerListen },
+    client: { ...client, ...clientListen, advertise: advertise.map(({ address }) => address) },
   }
 }

@@ -52,15 +52,18 @@ point_to_member() { # uses the process that read_unit has found last
     return
   fi
   read_listens
-  ETCDCTL_ENDPOINTS=$wanted_url rest=$listens outside= dials=
+  rest=$listens inside='' outside='' plain='' dials=''
   # The last URL wins: if one port serves http and https, https shows whether the member is healthy.
   while [ "$rest" ]; do
     each=${rest%%,*} rest=${rest#*,}
-    case $each in *://127.* | *://\[::1\]:*) ETCDCTL_ENDPOINTS=$each ;; https:*) outside=$each ;; esac
+    case $each in *://127.* | *://\[::1\]:*) inside=$each ;; https:*) outside=${outside:-$each} ;; *) plain=${plain:-$each} ;; esac
   done
-  # If the CA allows no certificate for a loopback address, the CA bundle begins with the address to dial (see certificate-requests.ts).
+  # Loopback may have no listener, or one without TLS.
+  case $inside in https:*) ETCDCTL_ENDPOINTS=$inside ;; *) ETCDCTL_ENDPOINTS=${outside:-${inside:-${plain:-$wanted_url}}} ;; esac
+  # If the certificate lacks that address, the CA bundle begins with the one to dial (see local-dial.ts).
   { read -r dials <"$admin_ca"; } 2>/dev/null || :
   case $dials$ETCDCTL_ENDPOINTS in
+  '# etcdctl dials only '*https:*) ETCDCTL_ENDPOINTS=https://${dials##* }:${ETCDCTL_ENDPOINTS##*:} ;;
   '# etcdctl dials '*https:*) ETCDCTL_ENDPOINTS=${outside:-https://${dials##* }:${ETCDCTL_ENDPOINTS##*:}} ;;
   esac
   point_to "$ETCDCTL_ENDPOINTS"

@@ -8,7 +8,8 @@ import { reachedHosts, type ObservedState } from '../observe/state.ts'
  * alarm, but rejects all reads (since 3.5.30 and 3.6.11, also requests for its status).
  */
 export function authProblems(cluster: Cluster, seen: ObservedState): Problem[] {
-  if (cluster.tls.mode === 'mutual') return []
+  const { mode, clientCertAuth = true } = cluster.tls
+  if (mode === 'mutual' && clientCertAuth) return []
   const refusing = reachedHosts(seen).find(([, { etcd }]) => {
     return etcd?.refusesReads === true && (etcd.status?.errors ?? []).length === 0
   })
@@ -16,11 +17,14 @@ export function authProblems(cluster: Cluster, seen: ObservedState): Problem[] {
   const [host, { etcd }] = refusing
   return [
     errorOn(host, {
-      message: `etcd's auth is on, but etcd-deploy has no client certificate for the user root (tls.mode is ${cluster.tls.mode})`,
+      message:
+        mode === 'mutual'
+          ? "etcd's auth is on, but etcd ignores the user root in the certificate of etcd-deploy (tls.clientCertAuth is false)"
+          : `etcd's auth is on, but etcd-deploy has no client certificate for the user root (tls.mode is ${mode})`,
       tried: 'read a key through the member, with and without quorum',
       answered: etcd?.trouble ?? '',
       next: [
-        "etcd-deploy needs tls: { mode: 'mutual' } to work while auth is on",
+        `etcd-deploy needs tls: { ${mode === 'mutual' ? 'clientCertAuth: true' : "mode: 'mutual'"} } to work while auth is on`,
         'or disable auth during the change: etcdctl --user root auth disable',
       ],
     }),

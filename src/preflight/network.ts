@@ -1,6 +1,7 @@
 import { exitCode } from '../errors.ts'
 import { errorOn, type Problem } from '../engine/problem.ts'
 import { listenersOf, type Listener } from '../etcd/listeners.ts'
+import { listensOf } from '../etcd/urls.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { absentAddresses } from '../observe/network/missing-addresses.ts'
 import { openingCommand } from '../observe/network/firewall.ts'
@@ -25,7 +26,9 @@ function portProblems(cluster: Cluster, node: Node, on: ReachedHost): Problem[] 
   const isOurs = ownershipOf(cluster, on, 'unit').kind === 'ours'
   if (isOurs && on.process === undefined && restartsRepeatedly(on)) return []
   const metrics = on.process?.environment['ETCD_LISTEN_METRICS_URLS'] ?? ''
-  const open = listenersOf({ ...node, settings: { 'listen-metrics-urls': metrics } }).map(({ port }) => port)
+  const open = [
+    ...new Set(listenersOf({ ...node, settings: { 'listen-metrics-urls': metrics } }).map(({ port }) => port)),
+  ]
   const isOpenAlready = ({ what, port }: Pick<Listener, 'what' | 'port'>): boolean =>
     isOurs && on.process !== undefined && (what !== 'metrics' || open.includes(port))
   const taken = takenPorts(node, on.listening).filter((each) => !isOpenAlready(each))
@@ -45,7 +48,7 @@ function keyOf(what: Listener['what']): string {
 }
 
 function addressProblems(node: Node, on: ReachedHost): Problem[] {
-  const own = [node.peer.listen, node.client.listen]
+  const own = [...listensOf(node.peer), ...listensOf(node.client)]
   // A running member proves that it can listen there, for example with ip_nonlocal_bind.
   const listensAlready = on.process?.environment['ETCD_LISTEN_METRICS_URLS'] === node.settings['listen-metrics-urls']
   const metrics = listenersOf(node).flatMap(({ what, listen }) =>

@@ -46,12 +46,23 @@ function isSource(binaries: Cluster['binaries']): binaries is BinarySource {
 }
 
 function tlsOf({ tls, pki, deliveries = [] }: Cluster, find: FindOrigin): Explained[] {
+  const { clientCertAuth = true, ipAddresses = true, revoked = [] } = tls
   const { mode, key, subject, sans, certificates, leafDays, caYears, clients } = tls
   // Without certificates, the other keys have no effect.
   if (mode === 'off') return values(find, ['tls'], { mode })
   const passphrase = pki.passphrase === undefined ? {} : { passphrase: secretText(pki.passphrase) }
   return [
-    ...values(find, ['tls'], { mode, key, certificates, leafDays, caYears, sans }),
+    ...values(find, ['tls'], {
+      mode,
+      clientCertAuth,
+      key,
+      certificates,
+      leafDays,
+      caYears,
+      sans,
+      ipAddresses,
+      revoked,
+    }),
     ...values(find, ['tls', 'subject'], { ...subject }),
     ...Object.entries(clients).flatMap(([name, client]) =>
       Object.entries({ ...subject, days: leafDays, ...client }).map(([word, value]) =>

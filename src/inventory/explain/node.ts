@@ -9,7 +9,8 @@ export function explainNode(node: Node, find: FindOrigin): Explained[] {
   const address = [...at, 'address']
   const clientAddress = [...at, 'client', 'address']
   const end = (kind: 'peer' | 'client'): Explained[] => {
-    const { address: reached, port, listen } = node[kind]
+    const { address: reached, port, alsoListen } = node[kind]
+    const listen = alsoListen === undefined ? node[kind].listen : [node[kind].listen, ...alsoListen]
     return [
       explained(find, [...at, kind, 'address'], reached, [address]),
       explained(find, [...at, kind, 'port'], port),
@@ -22,10 +23,14 @@ export function explainNode(node: Node, find: FindOrigin): Explained[] {
   return [
     ...end('peer'),
     ...end('client'),
+    explained(find, [...at, 'client', 'loopback'], node.client.loopback ?? true),
     explained(find, [...at, 'client', 'advertise'], node.client.advertise, [clientAddress, address]),
     explained(find, [...at, 'sans'], node.sans),
     ...settings,
-    ...values(find, [...at, 'paths'], { ...node.paths }),
+    ...values(find, [...at, 'paths'], {
+      ...node.paths,
+      ...(node.foundData !== undefined && { found: node.foundData }),
+    }),
     ...login(at, node.ssh, find),
     ...timeouts(at, node, find),
   ]

@@ -1,5 +1,7 @@
+import { listensOf } from '../../etcd/urls.ts'
 import { defaultPorts } from '../address-rules.ts'
-import { canonicalAddress, isAddress } from '../address.ts'
+import { canonicalAddress } from '../address.ts'
+import { defaultListen, endpoint } from '../endpoint.ts'
 import type { NodeOptions } from '../define.ts'
 import type { InventoryEdit } from './edit.ts'
 import type { ClientEndpoint, Endpoints } from '../model.ts'
@@ -42,8 +44,8 @@ function successors({ from, to }: Move): Successors {
   const pairs = [
     [from.client.address, to.client.address],
     [from.peer.address, to.peer.address],
-    [from.client.listen, to.client.listen],
-    [from.peer.listen, to.peer.listen],
+    ...listensOf(from.client).map((each, index) => [each, listensOf(to.client)[index] ?? to.client.listen]),
+    ...listensOf(from.peer).map((each, index) => [each, listensOf(to.peer)[index] ?? to.peer.listen]),
     ...from.client.advertise.map((each, index) => [each, to.client.advertise[index] ?? to.client.address]),
   ] as [string, string][]
   const left = pairs.filter(([old, next]) => !stays.has(old) && !isEverywhere(old) && !isEverywhere(next))
@@ -83,7 +85,13 @@ function endpointEdits(
   return [
     ...setValue([...at, kind, 'address'], now.address, address, inherited),
     ...setValue([...at, kind, 'port'], now.port, port, defaultPorts[kind]),
-    ...setValue([...at, kind, 'listen'], now.listen, listen, isAddress(address) ? address : '0.0.0.0'),
+    ...(Array.isArray(now.listen)
+      ? replaceNames(
+          [...at, kind, 'listen'],
+          now.listen,
+          new Map(listensOf(endpoint(node, kind)).map((old, index) => [old, listensOf(to[kind])[index] ?? listen])),
+        )
+      : setValue([...at, kind, 'listen'], now.listen, listen, defaultListen(address))),
   ]
 }
 

@@ -20,7 +20,7 @@ export function checkConverted(cluster: Cluster, name: NodeName, on: ReachedHost
 
 /** The data directories of our member in which the other etcd has open files. */
 export function heldData(cluster: HostCluster, { folders }: OtherEtcd): string[] {
-  const ours = [`${cluster.paths.data}/member`, walDirOf(cluster)]
+  const ours = [`${cluster.paths.data}/member`, walDirOf(cluster), cluster.foundData && `${cluster.foundData}/member`]
   return [...new Set(folders)].filter((folder) => ours.includes(folder))
 }
 

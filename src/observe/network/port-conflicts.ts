@@ -7,9 +7,10 @@ export function takenPorts(
   node: Endpoints & Partial<Pick<Node, 'settings'>>,
   sockets: readonly SocketSeen[],
 ): Pick<Listener, 'what' | 'port'>[] {
-  return listenersOf(node)
+  const taken = listenersOf(node)
     .filter((listener) => sockets.some((socket) => socket.port === listener.port && overlaps(socket.address, listener)))
     .map(({ what, port }) => ({ what, port }))
+  return [...new Map(taken.map((each) => [`${each.what} ${each.port}`, each])).values()]
 }
 
 function overlaps(bound: string, { what, listen }: Listener): boolean {

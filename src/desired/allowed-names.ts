@@ -1,0 +1,17 @@
+import { allowedByAll } from '../etcd/allowed-names.ts'
+import type { Cluster } from '../inventory/model.ts'
+import { namesHost } from '../pki/names-host.ts'
+import { sansOf } from '../pki/sans.ts'
+
+/** The common name of a peer certificate: the usual one, unless `peer-cert-allowed-cn` of a member rejects it. */
+export function peerCommonName({ nodes }: Cluster, usual: string): string {
+  const allowed = allowedByAll(nodes, 'peer-cert-allowed-cn') ?? [usual]
+  return allowed.includes(usual) ? usual : (allowed[0] ?? usual)
+}
+
+/** The name that a certificate with these names lacks to be admitted at the client or peer port: none or one. */
+export function admittingNames({ nodes }: Cluster, port: 'client' | 'peer', names: readonly string[]): string[] {
+  const allowed = allowedByAll(nodes, `${port}-cert-allowed-hostname`) ?? []
+  const own = sansOf(names)
+  return allowed.some((name) => namesHost(own, name.toLowerCase())) ? [] : allowed.slice(0, 1)
+}
