@@ -10,7 +10,11 @@ export function peerCommonName({ nodes }: Cluster, usual: string): string {
 }
 
 /** The name that a certificate with these names lacks to be admitted at the client or peer port: none or one. */
-export function admittingNames({ nodes }: Cluster, port: 'client' | 'peer', names: readonly string[]): string[] {
+export function admittingNames(
+  { nodes }: Pick<Cluster, 'nodes'>,
+  port: 'client' | 'peer',
+  names: readonly string[],
+): string[] {
   const allowed = allowedByAll(nodes, `${port}-cert-allowed-hostname`) ?? []
   const own = sansOf(names)
   return allowed.some((name) => namesHost(own, name.toLowerCase())) ? [] : allowed.slice(0, 1)

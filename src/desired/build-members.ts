@@ -19,6 +19,7 @@ import {
 import type { Secret } from '../secret.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { dialedName } from './local-dial.ts'
+import { withOpenLocalhost } from './open-localhost.ts'
 import { bytesContent, textFile, type FileWant } from './file.ts'
 import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
@@ -46,7 +47,9 @@ export function membersWanted(input: WorkOut): ReadonlyMap<NodeName, DesiredMemb
   return new Map(
     input.cluster.nodes.flatMap((node) => {
       const host = hosts.get(node.name)
-      return host === undefined ? [] : [[node.name, memberWanted(input, node, host)] as const]
+      return host === undefined
+        ? []
+        : [[node.name, memberWanted(input, withOpenLocalhost(input.cluster, node, host), host)] as const]
     }),
   )
 }

@@ -1,4 +1,4 @@
-import { isWildcard, listensOf } from '../etcd/urls.ts'
+import { isLoopback, isWildcard, listensOf } from '../etcd/urls.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { isAddress } from '../inventory/address.ts'
 import type { Cluster, Endpoints, Node } from '../inventory/model.ts'
@@ -28,10 +28,10 @@ export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, Reache
   if (tls.mode === 'off') return []
   const common = { subject: tls.subject, key: tls.key, days: tls.leafDays }
   const members = memberIdentities(cluster, hosts).flatMap(({ name, cn, names, needed }) => {
-    const spare = spareNames(names, needed)
     return (['server', 'peer'] as const).map((kind) => {
       // etcd's gateway connects to the client port with the server certificate.
       const all = [...names, ...admittingNames(cluster, kind === 'peer' ? 'peer' : 'client', names)]
+      const spare = spareNames(names, needed[kind])
       return { ...common, ...sansOf(all), kind, name, cn: kind === 'peer' ? peerCommonName(cluster, cn) : cn, spare }
     })
   })
@@ -61,8 +61,10 @@ interface Identity {
   cn: string
   names: string[]
   /** The names that members and clients need to connect, and those that the inventory sets. */
-  needed: string[]
+  needed: Record<MemberKind, string[]>
 }
+
+type MemberKind = 'server' | 'peer'
 
 /** A shared certificate is only issued if all hosts are reachable: it would be invalid for a member whose addresses are unknown. */
 function memberIdentities(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHost>): Identity[] {
@@ -70,13 +72,14 @@ function memberIdentities(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHo
     const host = hosts.get(node.name)
     const name = memberLeafName(cluster, node.name)
     if (host === undefined) return []
-    const needed = neededNames(cluster, node, host)
+    const needed = { server: leafNames(cluster, node, host, 'server'), peer: leafNames(cluster, node, host, 'peer') }
     return [{ name, cn: node.name, names: memberNames(cluster, node, host), needed }]
   })
   if (cluster.tls.certificates === 'each') return each
   const [first] = each
   if (first === undefined || each.length < cluster.nodes.length) return []
-  const [names, needed] = [each.flatMap((one) => one.names), each.flatMap((one) => one.needed)]
+  const names = each.flatMap((one) => one.names)
+  const needed = { server: each.flatMap((one) => one.needed.server), peer: each.flatMap((one) => one.needed.peer) }
   return [{ name: first.name, cn: cluster.name, names: [...new Set(names)], needed }]
 }
 
@@ -85,18 +88,35 @@ function memberIdentities(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHo
  * etcd's own gateway needs none, as it does not check the server's name. For `etcdctl` on the host, see `dialLine`.
  */
 export function neededNames(cluster: Cluster, node: Node, host: Pick<ReachedHost, 'addresses'>): string[] {
-  const others = cluster.nodes.filter(({ name }) => name !== node.name)
+  const clients = [node, ...(node.formerly?.named === true ? [node.formerly] : [])].map(({ client }) => client.address)
+  return certifiable(cluster, node, [
+    ...leafNames(cluster, node, host, 'peer'),
+    ...clients,
+    ...leafNames(cluster, node, host, 'server'),
+  ])
+}
+
+/** The part of `neededNames` for one certificate. A certificate of another tool is kept if it has these names. */
+export function leafNames(
+  cluster: Cluster,
+  node: Node,
+  host: Pick<ReachedHost, 'addresses'>,
+  kind: MemberKind,
+): string[] {
   const at = [node, ...(node.formerly?.named === true ? [node.formerly] : [])]
-  const names = [
-    ...at.flatMap(({ peer, client }) => [peer.address, client.address, ...client.advertise]),
-    ...sourcesTowards(
-      host,
-      others.flatMap((other) => [other, other.formerly ?? []].flat().map(({ peer }) => peer.address)),
-    ),
+  if (kind === 'server') {
+    const isPlain = (name: string): boolean =>
+      node.client.loopback === 'http' && (isLoopback(name) || name === 'localhost')
+    const advertised = at.flatMap(({ client }) => client.advertise).filter((name) => !isPlain(name))
+    return certifiable(cluster, node, [...advertised, ...node.sans, ...cluster.tls.sans])
+  }
+  const others = cluster.nodes.filter(({ name }) => name !== node.name)
+  const peers = others.flatMap((other) => [other, other.formerly ?? []].flat().map(({ peer }) => peer.address))
+  return certifiable(cluster, node, [
+    ...at.map(({ peer }) => peer.address),
+    ...sourcesTowards(host, peers),
     ...node.sans,
-    ...cluster.tls.sans,
-  ]
-  return certifiable(cluster, names)
+  ])
 }
 
 /** Returns all names that can lead to a member, and all addresses from which it can connect to peers. */
@@ -113,11 +133,16 @@ function memberNames(cluster: Cluster, node: Node, host: ReachedHost): string[] 
     ...node.sans,
     ...cluster.tls.sans,
   ]
-  return certifiable(cluster, names)
+  return certifiable(cluster, node, names)
 }
 
-function certifiable({ tls }: Cluster, names: readonly string[]): string[] {
-  return [...new Set(names)].filter((name) => !(tls.ipAddresses === false ? isAddress(name) : isWildcard(name)))
+/** With `tls.ipAddresses: false`, a certificate contains only those addresses that the inventory names for it. */
+function certifiable({ tls }: Cluster, node: Node, names: readonly string[]): string[] {
+  const isKept = (name: string): boolean =>
+    tls.ipAddresses !== false ||
+    !isAddress(name) ||
+    [...node.sans, ...tls.sans, ...node.client.advertise].includes(name)
+  return [...new Set(names)].filter((name) => !isWildcard(name) && isKept(name))
 }
 
 function endpointNames({ peer, client }: Endpoints): string[] {

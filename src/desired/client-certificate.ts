@@ -3,6 +3,7 @@ import type { Cluster } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import type { IssueTimes, LeafRequest } from '../pki/leaf.ts'
+import { admittingNames } from './allowed-names.ts'
 import { sansOf } from '../pki/sans.ts'
 
 /** Options for a client certificate. Missing ones keep their current value. */
@@ -15,12 +16,14 @@ export interface ClientWishes {
 
 /** Describes the certificate to issue for a client. The inventory decides, else the options, else the previous certificate. */
 export function clientRequest(
-  { tls }: Pick<Cluster, 'tls'>,
+  cluster: Pick<Cluster, 'tls'> & Partial<Pick<Cluster, 'nodes'>>,
   name: string,
   wishes: ClientWishes,
   { before, ...times }: { before: Certificate | undefined } & IssueTimes,
 ): LeafRequest & { name: string } {
   refuseReserved(name)
+  const { tls, nodes = [] } = cluster
+  const admitted = (names: readonly string[]) => sansOf([...names, ...admittingNames({ nodes }, 'client', names)])
   const common = { kind: 'client', name, key: tls.key, ...times } as const
   const named = Object.hasOwn(tls.clients, name) ? tls.clients[name] : undefined
   if (named !== undefined) {
@@ -30,7 +33,7 @@ export function clientRequest(
       ...common,
       cn,
       subject: { ...tls.subject, ...subject },
-      ...sansOf([]),
+      ...admitted([]),
       days: wishes.days ?? days ?? tls.leafDays,
     }
   }
@@ -41,7 +44,7 @@ export function clientRequest(
     ...common,
     cn: wishes.cn ?? cnBefore ?? name,
     subject: { ...subject, ...(wishes.org !== undefined && { organization: wishes.org }) },
-    ...sansOf(wishes.san ?? sansBefore),
+    ...admitted(wishes.san ?? sansBefore),
     days: wishes.days ?? tls.leafDays,
   }
 }

@@ -65,6 +65,9 @@ function memberNode(name: string, node: NodeOptions, all: Inventory, timeouts: T
   const peer = endpoint(node, 'peer')
   const client = endpoint(node, 'client')
   const { timeouts: own, ...ssh } = node.ssh ?? {}
+  const localByDefault = (['peer', 'client'] as const).filter(
+    (kind) => ({ peer, client })[kind].address === 'localhost' && node[kind]?.listen === undefined,
+  )
   return {
     name,
     peer,
@@ -74,6 +77,7 @@ function memberNode(name: string, node: NodeOptions, all: Inventory, timeouts: T
     timeouts: timeoutsOf({ ...timeouts, ...own }),
     settings: checkSettings({ ...all.settings, ...node.settings }, all.version).values,
     ...nodePaths(node),
+    ...(localByDefault.length > 0 && { localByDefault }),
     ...(node.paths?.found !== undefined && { foundData: canonicalPath(node.paths.found) }),
   }
 }

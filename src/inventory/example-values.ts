@@ -21,7 +21,7 @@ const examples: Partial<Record<string, string>> = {
   port: '22',
   listen: "'0.0.0.0'",
   'listen.*': "'10.0.0.1'",
-  loopback: "'http'",
+  loopback: 'false',
   advertise: "'etcd1.example.com'",
   'advertise.*': "'etcd1.example.com'",
   sans: "['etcd.example.com']",

@@ -73,6 +73,8 @@ export interface Node {
   paths?: Partial<Pick<Paths, 'data' | 'wal'>>
   /** The data directory of an etcd that is not converted yet, if the unit of etcd-deploy could not use that directory. */
   foundData?: string
+  /** The endpoints at `localhost` for which the inventory sets no `listen`. Absent if there are none. */
+  localByDefault?: ('peer' | 'client')[]
   /** Set only while the files of a host are computed: the name to dial there, if the certificate lacks the local address. */
   dialed?: string
   /** Set only while the address changes: the previous endpoints, and whether the member's certificates still contain them. */

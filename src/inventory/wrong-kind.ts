@@ -12,12 +12,11 @@ export function wrongKind(kinds: readonly string[], path: Path, found: { value: 
   return `is ${kindOf(value)}; ${onlyOne(path, value) ?? `write ${wanted}`}`
 }
 
-/** etcd accepts several URLs, but the inventory has one address to listen on and one port. */
+/** etcd accepts several URLs, but the inventory has one port. */
 function onlyOne([top, , kind, key]: Path, value: unknown): string | undefined {
   if (top !== 'nodes' || (kind !== 'client' && kind !== 'peer') || !Array.isArray(value)) return undefined
   const ports = value.filter((each) => typeof each === 'number')
-  if (key === 'port' && ports.length > 1) return insteadOfPorts(kind, ports)
-  return key === 'listen' ? 'write one address, or 0.0.0.0 for all addresses of the host' : undefined
+  return key === 'port' && ports.length > 1 ? insteadOfPorts(kind, ports) : undefined
 }
 
 /** Translates zod's names of types into plain words. */

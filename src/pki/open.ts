@@ -86,6 +86,7 @@ export interface AdoptedPki {
   ca: { certificate: Certificate; key: Secret | undefined }
   leaves: readonly (KeyPair & Pick<IssuedLeaf, 'name' | 'kind'>)[]
   formed: Formed
+  revoked?: readonly Revocation[]
 }
 
 /**
@@ -96,7 +97,7 @@ export async function createAdoptedPki(
   dir: string,
   cluster: string,
   tls: Pick<Tls, 'key' | 'subject' | 'caYears' | 'leafDays'>,
-  { ca, leaves, formed }: AdoptedPki,
+  { ca, leaves, formed, revoked = [] }: AdoptedPki,
   passphrase?: Passphrase,
 ): Promise<PkiStore> {
   const folder = clusterFolder(dir, cluster)
@@ -114,7 +115,8 @@ export async function createAdoptedPki(
   const signer = found ?? next
   if (signer === undefined) throw new Error('one of the CAs has a key')
   const nextUpdate = new Date(notBefore.getTime() + tls.leafDays * 86_400_000)
-  const crl = await makeCrl(signer, { thisUpdate: notBefore, nextUpdate, revoked: [], number: 1 })
+  const entries = revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
+  const crl = await makeCrl(signer, { thisUpdate: notBefore, nextUpdate, revoked: entries, number: 1 })
   const issued = leaves.map(({ name, kind, certificate }): IssuedLeaf => {
     return { name, kind, ca: 1, revision: 1, serial: certificate.serial, adopted: true }
   })
@@ -124,6 +126,7 @@ export async function createAdoptedPki(
     ...first,
     revision,
     leaves: issued,
+    revoked: [...revoked],
     formed,
     ...(next !== undefined && {
       ca: { issues: 1, trusted: [1, 2] },

@@ -1,9 +1,13 @@
 import { activeAlarms } from '../../observe/active-alarms.ts'
-import { refusalOn, type Problem } from '../../engine/problem.ts'
+import { refusalOn, warningOn, type Problem } from '../../engine/problem.ts'
 import { refusedError, usageError, type ExitCode } from '../../errors.ts'
+import { peerUrl } from '../../etcd/urls.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { starterText } from '../../etcd/found/member.ts'
-import type { NodeName } from '../../inventory/model.ts'
+import type { Node, NodeName } from '../../inventory/model.ts'
+import { revocationsOf } from '../../observe/found/admission.ts'
+import { tellV2Keys } from '../../observe/v2-keys.ts'
+import { crlTimes } from '../../pki/crl-times.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { findEtcd } from '../../session/adopt/find-etcd.ts'
 import { isHealthy, memberList, memberOfNode } from '../../observe/members.ts'
@@ -22,14 +26,18 @@ import { pkiPassphrase } from '../../session/secrets.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { tellAfterwards } from './aftermath.ts'
 import { foundCa, importCertificates } from '../../session/adopt/import-certificates.ts'
+import { askForConsent, withAccepted, type ConsentOptions } from './consent.ts'
+import { accessOption, compareMembers, futurePki } from './differences.ts'
+import { checkHosts, hostNotes } from './host-obstacles.ts'
 import { keepBinaries } from './keep-binaries.ts'
-import { obstaclesTo } from './obstacles.ts'
+import { obstaclesTo, type Obstacle } from './obstacles.ts'
 import { asksForUser, installRootCertificate } from './root-certificate.ts'
+import type { ReadMember } from './running.ts'
 import { securePeerUrl } from './secure-peer-url.ts'
 import type { Survey } from './survey.ts'
 import { refuseUnread } from './unread-hosts.ts'
 
-export interface ConvertOptions extends OperationOptions {
+export interface ConvertOptions extends OperationOptions, ConsentOptions {
   caCert?: string
   caKey?: string
 }
@@ -78,23 +86,42 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
   const etcds = await foundEtcds(session, open)
   const ca = store === undefined ? foundCa(etcds) : undefined
   const given = await givenCa(options)
+  // Members that are not converted now need their certificates too, and their hosts may have the key of the CA.
+  const others =
+    store === undefined
+      ? [...seen.hosts.keys()].filter((name) => !etcds.has(name) && reached(seen, name) !== undefined)
+      : []
+  const all = new Map([...etcds, ...(await foundEtcds(session, others))])
+  const pairs = pairsOf(session, etcds, seen)
+  const pki = futurePki(cluster, [...all.values()], { store, hasKey: given !== undefined })
+  const { differences, obstacles } = compareMembers(cluster, pairs, pki)
+  const named = `etcd-deploy adopt --convert${namedInventory(options)}`
+  const finish = differences.some(({ access }) => access !== undefined) ? `${named} ${accessOption}` : named
   return {
     record:
       own ??
       beginOperation({
         name: operationName,
         args: {},
-        finish: `etcd-deploy adopt --convert${namedInventory(options)}`,
+        finish,
       }),
     check: async () => [
       ...checkName(session, seen),
-      ...checkObstacles(session, etcds, seen),
+      ...checkHosts(cluster, etcds),
+      ...checkObstacles(
+        pairs.map(({ member }) => member),
+        obstacles,
+        seen,
+      ),
       ...(await checkHealth(session, seen, own !== undefined)),
     ],
     // The run itself gets the binaries, as it can fall back to those of the hosts.
     needs: { backupSecrets: own === undefined },
     ask: async () => {
+      if (pairs.length > 0) await askForConsent(session, differences, options, finish)
       if (own !== undefined) return
+      tellV2Keys(session, seen)
+      for (const message of hostNotes(etcds)) emit({ type: 'note', message })
       const key = given === undefined ? ca?.at : undefined
       const copies =
         key === undefined ? '' : `, and copy the key of its CA (${key.key} on ${key.name}) to ${cluster.pki.dir}`
@@ -113,17 +140,14 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       if (store === undefined) {
         const clusterId = reachedHosts(seen).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
         if (clusterId === undefined) throw refusedError({ message: 'no member tells the ID of the cluster' })
-        // Members that are not converted now need their certificates too.
-        const all = await foundEtcds(
-          session,
-          reachedHosts(seen).map(([name]) => name),
-        )
         await importCertificates(session, all, { clusterId, given })
-      }
+      } else if (cluster.tls.mode !== 'off')
+        await store.revoke(revocationsOf(all.values()), crlTimes(cluster, new Date()))
       const ready = etcds.size === 0 ? session : await keepBinaries(session, etcds, seen)
       await securePeerUrl(session, seen)
       const { default: playbook } = await import('../../../playbooks/adopt.ts')
-      return runStages(ready, playbook.stages, options, { may: 'change', adopts: true, ...about })
+      const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
+      return runStages(accepted, playbook.stages, options, { may: 'change', adopts: true, ...about })
     },
     report: async (after, outcome) => tellAfterwards(after, etcds, outcome.seen, options.json !== true),
   }
@@ -166,24 +190,52 @@ function checkName({ cluster }: Session, seen: ObservedState): Problem[] {
   )
 }
 
-function checkObstacles({ cluster }: Session, etcds: ReadonlyMap<NodeName, FoundEtcd>, seen: ObservedState): Problem[] {
-  const members = [...etcds].flatMap(([name, etcd]) => {
+function pairsOf(
+  { cluster }: Session,
+  etcds: ReadonlyMap<NodeName, FoundEtcd>,
+  seen: ObservedState,
+): { node: Node; member: ReadMember }[] {
+  return [...etcds].flatMap(([name, etcd]) => {
     const node = cluster.nodes.find((each) => each.name === name)
-    const entry = memberOfNode(cluster, name, seen)
-    if (node === undefined || entry === undefined) return []
-    return [{ entry, address: node.ssh.host, etcd, status: reached(seen, name)?.etcd?.status, error: undefined }]
+    if (node === undefined) return []
+    // A member that rejects etcdctl tells no member list, but its obstacles may be the reason.
+    const urls = (flag: string): string[] => etcd.settings[flag]?.split(',') ?? []
+    const entry = memberOfNode(cluster, name, seen) ?? {
+      id: 'ID',
+      name,
+      peerUrls: [peerUrl(cluster, node)],
+      clientUrls: urls('advertise-client-urls'),
+      isLearner: false,
+    }
+    const status = reached(seen, name)?.etcd?.status
+    return [{ node, member: { entry, address: node.ssh.host, etcd, status, error: undefined } }]
   })
-  const survey: Survey = { clusterId: '', members, isAuthOn: false, v2Keys: [], besides: [] }
-  return obstaclesTo(survey, new Date()).flatMap(({ member, message, next }) => refusalOn(member, { message, next }))
+}
+
+function checkObstacles(members: readonly ReadMember[], unkept: readonly Obstacle[], seen: ObservedState): Problem[] {
+  const survey: Survey = { clusterId: '', members, isAuthOn: asksForUser(seen), v2Keys: [], besides: [] }
+  return [...obstaclesTo(survey, new Date()), ...unkept].flatMap(({ member, message, next }) =>
+    refusalOn(member, { message, next }),
+  )
 }
 
 /** While a member is missing, the others must not be stopped. A conversion that is resumed may have stopped one itself. */
 async function checkHealth(session: Session, seen: ObservedState, isResumed: boolean): Promise<Problem[]> {
   const { cluster } = session
-  const alarms = activeAlarms(seen)
+  // Only converted members can reclaim space, so a full quota must not prevent the conversion.
+  const full = activeAlarms(seen).filter(({ kind }) => kind === 'NOSPACE')
+  const alarms = activeAlarms(seen).filter(({ kind }) => kind !== 'NOSPACE')
   const unhealthy = cluster.nodes.filter(({ name }) => !isHealthy(reached(seen, name)))
   const unlisted = (memberList(seen) ?? []).length - cluster.nodes.length
   return [
+    ...(full.length === 0
+      ? []
+      : [
+          warningOn(cluster.name, {
+            message: 'the quota is used up, so etcd rejects writes (alarm NOSPACE)',
+            next: 'after the conversion: etcd-deploy space --reclaim',
+          }),
+        ]),
     ...(alarms.length === 0
       ? []
       : refusalOn(cluster.name, {

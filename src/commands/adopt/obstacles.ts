@@ -1,7 +1,8 @@
 import { hostObstacles } from './host-obstacles.ts'
-import { placeIn } from '../../etcd/urls.ts'
+import { socketsIn } from '../../etcd/listening.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import { caKeyOf, clientCertificates } from '../../observe/found/access.ts'
+import { logsInByCertificate } from '../../observe/found/admission.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { versionOf, type Survey, type SurveyedMember } from './survey.ts'
 
@@ -53,14 +54,7 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
         )
       : []),
     ...portsOf(etcd, found),
-    ...(survey.isAuthOn &&
-    clientCertificates(etcd, now)[0]?.cert.chain[0]?.name.cn !== 'root' &&
-    !survey.members.some((each) => each.etcd !== undefined && caKeyOf(each.etcd) !== undefined)
-      ? found(
-          "etcd's authentication is on, and the host has no certificate with the common name root",
-          'disable it during the conversion: etcdctl --user root auth disable',
-        )
-      : []),
+    ...(survey.isAuthOn ? loginOf(etcd, survey, now, found) : []),
     ...(settings['force-new-cluster'] === 'true'
       ? found(
           'it starts with --force-new-cluster',
@@ -72,8 +66,22 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
 
 type Found = (message: string, next: string) => Obstacle[]
 
+function loginOf(etcd: FoundEtcd, { members }: Survey, now: Date, found: Found): Obstacle[] {
+  if (!logsInByCertificate(etcd))
+    return found(
+      "etcd's authentication is on, and users log in only by password (no client-cert-auth), which etcd-deploy cannot do",
+      'disable it, and leave it off while etcd-deploy manages the cluster: etcdctl --user root auth disable',
+    )
+  const hasRoot = clientCertificates(etcd, now)[0]?.cert.chain[0]?.name.cn === 'root'
+  if (hasRoot || members.some((each) => each.etcd !== undefined && caKeyOf(each.etcd) !== undefined)) return []
+  return found(
+    "etcd's authentication is on, and the host has no certificate with the common name root",
+    'disable it during the conversion: etcdctl --user root auth disable',
+  )
+}
+
 function portsOf({ settings }: FoundEtcd, found: Found): Obstacle[] {
-  const ports = new Set((settings['listen-client-urls'] ?? '').split(',').flatMap((url) => placeIn(url)?.port ?? []))
+  const ports = new Set(socketsIn(settings['listen-client-urls'] ?? '').map(({ port }) => port))
   if (ports.size < 2) return []
   return found(
     `it serves clients on the ports ${[...ports].join(' and ')}, and the inventory has one`,

@@ -2,6 +2,8 @@ import { starterText } from '../../etcd/found/member.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
 import { caKeyOf } from '../../observe/found/access.ts'
+import { v2Sentence } from '../../observe/v2-keys.ts'
+import { differenceLines, type Difference } from './differences.ts'
 import type { Obstacle } from './obstacles.ts'
 import { clientPortOf, versionOf, type Survey } from './survey.ts'
 
@@ -20,6 +22,8 @@ export interface AdoptJson {
   v2Keys: boolean
   /** What `status` and `snapshot save` still lack, such as credentials. */
   needs?: { member: string; message: string; next: string }[]
+  /** What a conversion with this inventory changes. `access`: it changes who may connect, or where. */
+  differences: { member: string; subject: string; now: string; after: string; access: boolean }[]
   /** What stands in the way of `adopt --convert`. */
   obstacles: { member: string; message: string; next: string }[]
 }
@@ -33,12 +37,17 @@ interface FoundJson {
   /** What starts it. */
   runs: string | null
   data: string | null
-  /** Limits of its unit and of Go that the inventory does not keep. */
+  /** Limits of its unit and of Go. */
   tuning: string[]
   certificates: { path: string; notAfter: string }[]
 }
 
-export function adoptJson(survey: Survey, obstacles: readonly Obstacle[], file: string): AdoptJson {
+export function adoptJson(
+  survey: Survey,
+  obstacles: readonly Obstacle[],
+  file: string,
+  differences: readonly Difference[] = [],
+): AdoptJson {
   const key = survey.members.flatMap(({ etcd, address }) => {
     const found = etcd && caKeyOf(etcd)
     return found === undefined ? [] : [{ host: address, path: found.key }]
@@ -61,6 +70,7 @@ export function adoptJson(survey: Survey, obstacles: readonly Obstacle[], file: 
     caKey: key ?? null,
     auth: survey.isAuthOn,
     v2Keys: survey.v2Keys.length > 0,
+    differences: differences.map((each) => ({ ...each, access: each.access !== undefined })),
     obstacles: obstacles.map((each) => ({ ...each })),
   }
 }
@@ -91,30 +101,22 @@ export function reportLines(survey: Survey, json: AdoptJson): string[] {
       : ['without TLS; after the conversion, etcd-deploy tls enable adds it without downtime']),
     ...(auth ? ["etcd's authentication is on"] : []),
     ...v2Line(survey, json),
-    ...tuningLine(json),
     ...new Set(
       survey.besides.map(
         (etcd) =>
           `another etcd runs on these hosts, ${starterText(etcd.starter)}: etcd-deploy adopt ${members[0]?.host ?? ''} --port ${clientPortOf(etcd)} --cluster NAME --output NAME.ts`,
       ),
     ),
+    ...differenceLines(json.differences),
     ...(obstacles.length === 0 ? [] : ['before a conversion:']),
     ...obstacles.flatMap(({ member, message, next }) => [`  ${member}: ${message}`, `    → ${next}`]),
   ]
 }
 
-/** These limits may differ between hosts, but the inventory has one `service` for all. */
-function tuningLine({ members }: AdoptJson): string[] {
-  const lines = [...new Set(members.flatMap(({ tuning }) => tuning))]
-  if (lines.length === 0) return []
-  return [
-    `the new unit will not have ${lines.join(', ')}; to keep them, set service.dropIn (for GOMAXPROCS: service.gomaxprocs)`,
-  ]
-}
-
 function v2Line({ v2Keys }: Survey, { members }: AdoptJson): string[] {
-  if (v2Keys.length === 0) return []
+  const sentence = v2Sentence(v2Keys)
+  if (sentence === undefined) return []
   const version = members.find((member) => member.version !== null)?.version ?? '3.3.0'
   const keep = atLeast(version, '3.4.0') ? '; the inventory keeps enable-v2' : ''
-  return [`it holds keys of the v2 API (${v2Keys.join(', ')})${keep}, and etcd 3.6 would not start with them`]
+  return [`${sentence}${keep}, and etcd 3.6 would not start with them`]
 }

@@ -5,6 +5,7 @@ import { DeployError } from '../../errors.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
+import { logsInByCertificate } from '../../observe/found/admission.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { openPki } from '../../pki/open.ts'
 import { pkiPassphrase } from '../../session/secrets.ts'
@@ -33,7 +34,7 @@ export async function installRootCertificate(
   const { cluster, connections, signal, ask } = session
   const key = foundCa(etcds)?.at
   const clusterId = reachedHosts(seen).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
-  if (key === undefined || clusterId === undefined) return false
+  if (key === undefined || clusterId === undefined || ![...etcds.values()].every(logsInByCertificate)) return false
   const question = `etcd's authentication is on. Issue a certificate for its user root, with the key of the CA in ${key.key} on ${key.name}?`
   if (!(await ask.confirm(question, '--yes'))) return false
   const passphrase = pkiPassphrase(session)

@@ -1,78 +1,97 @@
-import { flags, type Flag } from '../../etcd/flags.ts'
+import { flagIn } from '../../etcd/flag-defaults.ts'
+import { flags, type Flag, type FlagName } from '../../etcd/flags.ts'
+import { fromFile } from './config-file.ts'
 import type { FoundProcess } from './processes.ts'
 
 /** The settings of a running etcd, by the names of its flags. */
 export type FoundSettings = Readonly<Record<string, string>>
 
-/** If etcd has a configuration file, it ignores all flags and variables. Otherwise flags win over variables. */
-export async function settingsOf(
-  process: Pick<FoundProcess, 'arguments' | 'environment' | 'config'>,
-): Promise<FoundSettings> {
-  if (process.config !== undefined) return fromFile(process.config)
-  const found = { ...fromEnvironment(process.environment), ...fromArguments(process.arguments) }
+type Sources = Pick<FoundProcess, 'arguments' | 'environment' | 'config' | 'version'>
+
+export interface ReadSettings {
+  settings: FoundSettings
+  /** Flags, variables and keys that are set, but have no effect in this release. Their values may be secret. */
+  ignored: string[]
+}
+
+export async function settingsOf(process: Sources): Promise<FoundSettings> {
+  const parse = process.config === undefined ? undefined : (await import('yaml')).parse
+  return readSettings(process, (text, options) => parse?.(text, options)).settings
+}
+
+export type ParseYaml = (text: string, options: object) => unknown
+
+/** If etcd has a configuration file, it ignores all flags and variables. Otherwise flags win over variables. An empty value is not set. */
+export function readSettings(
+  { arguments: words, environment, config, version }: Sources,
+  parse: ParseYaml,
+): ReadSettings {
+  const variables = fromEnvironment(environment)
+  const given = fromArguments(words)
+  if (config !== undefined) {
+    const { settings, ignored } = fromFile(config, version, parse)
+    const beside = [...variables.map(({ name }) => name), ...[...given.keys()].map((name) => `--${name}`)]
+    const others = beside.filter((name) => name !== 'ETCD_CONFIG_FILE' && name !== '--config-file')
+    return { settings: inOwnForm(Object.entries(settings)), ignored: [...ignored, ...others] }
+  }
+  // etcd starts with an unknown variable, but not with an unknown flag: so each flag has an effect.
+  const isRead = (flag: string): boolean =>
+    flag !== 'version' && (version === '' || flagIn(flag, version) !== undefined)
+  const read = variables.flatMap(({ flag, value }): [string, string][] => (isRead(flag) ? [[flag, value]] : []))
+  return {
+    settings: inOwnForm([...new Map([...read, ...given])]),
+    ignored: variables.flatMap(({ name, flag }) => (isRead(flag) ? [] : [name])),
+  }
+}
+
+function inOwnForm(entries: readonly [string, string][]): FoundSettings {
   return Object.fromEntries(
-    Object.entries(found).map(([name, value]) => [name, isSwitch(name) ? onOrOff(value) : value]),
+    entries.flatMap(([name, value]) => (value === '' ? [] : [[name, ownForm(flagOf(name)?.type, value)]])),
   )
 }
 
-/** Go also accepts `1`, `t` and `True`, which kubespray writes. */
+/** Go also accepts `1`, `t` and `True`, which kubespray writes, and numbers such as `0x10`, `010` and `1_000`. */
+function ownForm(type: Flag['type'] | undefined, value: string): string {
+  if (type === 'bool') return onOrOff(value)
+  if (type === 'gates')
+    return value
+      .replaceAll(' ', '')
+      .replaceAll(/(?<==)\w+/g, onOrOff)
+      .replace(/,$/, '')
+  const isNumber = ['int', 'uint', 'bytes', 'milliseconds', 'seconds'].includes(type ?? '')
+  const digits = value
+    .replaceAll('_', '')
+    .replace(/^\+/, '')
+    .replace(/^0(?=\d)/, '0o')
+  return isNumber && /^(\d+|0x[\da-f]+|0o[0-7]+|0b[01]+)$/i.test(digits) ? String(BigInt(digits)) : value
+}
+
 function onOrOff(value: string): string {
   return String(/^(1|t|true)$/i.test(value))
 }
 
-function fromEnvironment(lines: readonly string[]): Record<string, string> {
-  return Object.fromEntries(
-    lines.flatMap((line) => {
-      const [, name, value = ''] = /^ETCD_([A-Z0-9_]+)=(.*)$/s.exec(line) ?? []
-      const flag = name?.toLowerCase().replaceAll('_', '-')
-      return flag === undefined || flag === 'unsupported-arch' || value === '' ? [] : [[flag, value]]
-    }),
-  )
+function fromEnvironment(lines: readonly string[]): { name: string; flag: string; value: string }[] {
+  return lines.flatMap((line) => {
+    const [, name, value = ''] = /^(ETCD_\w+)=(.+)$/s.exec(line) ?? []
+    if (name === undefined || name === 'ETCD_UNSUPPORTED_ARCH') return []
+    const flag = name === name.toUpperCase() ? name.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-') : name
+    return [{ name, flag, value }]
+  })
 }
 
 /** Go's rules: `--name=value`, `-name value`, and `--name` for a switch. */
-function fromArguments(words: readonly string[]): Record<string, string> {
-  const found: Record<string, string> = {}
+function fromArguments(words: readonly string[]): Map<string, string> {
+  const found = new Map<string, string>()
   for (let at = 0; at < words.length; at++) {
-    const [, name, value] = /^--?([a-z][a-z0-9.-]*)(?:=(.*))?$/s.exec(words[at] ?? '') ?? []
+    const [, name, value] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(words[at] ?? '') ?? []
     if (name === undefined) continue
-    if (value !== undefined) found[name] = value
-    else if (isSwitch(name)) found[name] = 'true'
-    else found[name] = words[++at] ?? ''
+    const type = flagOf(name)?.type
+    const isSwitch = type === undefined ? (words[at + 1] ?? '-').startsWith('-') : type === 'bool'
+    found.set(name, value ?? (isSwitch ? 'true' : (words[++at] ?? '')))
   }
   return found
 }
 
-function isSwitch(name: string): boolean {
-  return Object.hasOwn(flags, name) && (flags[name as keyof typeof flags] as Flag).type === 'bool'
-}
-
-async function fromFile(text: string): Promise<Record<string, string>> {
-  const { parse } = await import('yaml')
-  const content: unknown = parse(text)
-  if (!isRecord(content)) return {}
-  return Object.fromEntries(
-    Object.entries(content).flatMap(([key, value]): [string, string][] => {
-      const prefix = sections[key]
-      if (prefix === undefined) return entry(key, value)
-      return isRecord(value) ? Object.entries(value).flatMap(([name, each]) => entry(prefix + name, each)) : []
-    }),
-  )
-}
-
-/** The sections for TLS have the flags without their prefix. */
-const sections: Readonly<Record<string, string>> = {
-  'client-transport-security': '',
-  'peer-transport-security': 'peer-',
-}
-
-function entry(name: string, value: unknown): [string, string][] {
-  if (value === null || value === undefined || value === '') return []
-  if (Array.isArray(value)) return [[name, value.join(',')]]
-  if (isRecord(value)) return []
-  return [[name, typeof value === 'string' ? value : JSON.stringify(value)]]
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
+function flagOf(name: string): Flag | undefined {
+  return Object.hasOwn(flags, name) ? flags[name as FlagName] : undefined
 }

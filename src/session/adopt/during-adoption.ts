@@ -27,10 +27,10 @@ export async function duringAdoption(session: Session): Promise<Session> {
   const clusterId = reachedHosts(seen).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
   if (clusterId === undefined) throw refusedError({ message: 'no member tells the ID of the cluster' })
   const etcds = await Promise.all(
-    found.map(async ({ name }): Promise<[string, FoundEtcd][]> => {
+    found.map(async ({ name, foundData }): Promise<[string, FoundEtcd][]> => {
       const { data } = clusterOn(cluster, name).paths
       return (await searchEtcd(session, name))
-        .flatMap((etcd) => (etcd.dataDir === data ? [[name, etcd] as const] : []))
+        .flatMap((etcd) => ([data, foundData].includes(etcd.dataDir) ? [[name, etcd] as const] : []))
         .map(([key, etcd]) => [key, etcd])
     }),
   )

@@ -3,7 +3,8 @@ import { hostOf } from '../../engine/observe.ts'
 import { DeployError, refusedError } from '../../errors.ts'
 import { adminName } from '../../desired/certificate-requests.ts'
 import type { NodeName } from '../../inventory/model.ts'
-import { caKeyOf, caOf, clientCertificates, keyOf } from '../../observe/found/access.ts'
+import { caKeyOf, clientCertificates, keyOf } from '../../observe/found/access.ts'
+import { issuerOf, revocationsOf } from '../../observe/found/admission.ts'
 import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from '../../observe/found/etcd.ts'
 import type { KeyPair } from '../../pki/ca.ts'
 import { matchesKey, type Certificate } from '../../pki/certificate.ts'
@@ -23,8 +24,7 @@ export interface FoundCa {
 /** The CA that has signed the certificates of the members. */
 export function foundCa(etcds: ReadonlyMap<NodeName, FoundEtcd>): FoundCa | undefined {
   for (const [, etcd] of etcds) {
-    const server = certificateAt(etcd, fileOf(etcd, 'cert-file'))?.chain[0]
-    const certificate = server && caOf(etcd, server)?.chain.find(({ isCa }) => isCa)
+    const certificate = issuerOf(etcd)
     if (certificate === undefined) continue
     const holder = [...etcds].flatMap(([name, each]) => {
       const files = caKeyOf(each)
@@ -58,7 +58,12 @@ export async function importCertificates(
     throw refusedError({ message: `the key does not belong to "${certificate.subject}", the CA of the members` })
   const leaves = (await Promise.all([...etcds].map(([name, etcd]) => leavesOf(session, name, etcd)))).flat()
   const admin = key === undefined ? await clientLeaf(session, etcds) : []
-  const pki: AdoptedPki = { ca: { certificate, key }, leaves: [...leaves, ...admin], formed }
+  const pki: AdoptedPki = {
+    ca: { certificate, key },
+    leaves: [...leaves, ...admin],
+    formed,
+    revoked: revocationsOf(etcds.values()),
+  }
   await createAdoptedPki(cluster.pki.dir, cluster.name, cluster.tls, pki, pkiPassphrase(session))
 }
 

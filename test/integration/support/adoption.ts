@@ -14,6 +14,9 @@ export function testAdoption(kind: string, hosts: readonly NodeName[], ...flags:
   let site: FoundSite
   let ids: string[]
   const yes = ['--yes', ...(hosts.length === 1 ? ['--allow-downtime'] : [])]
+  // Without the key of the CA, the members trust a second one.
+  const changesAccess = ['guide-lost-ca-key', 'k3s'].includes(kind)
+  const convert = [...yes, ...(changesAccess ? ['--allow-access-changes'] : [])]
 
   beforeAll(async () => {
     site = await foundSite(kind, hosts)
@@ -27,6 +30,10 @@ export function testAdoption(kind: string, hosts: readonly NodeName[], ...flags:
     expect(run.code, run.stdout + run.stderr).toBe(0)
     expect(answer?.members).toHaveLength(hosts.length)
     expect(answer?.obstacles).toEqual([])
+    expect(
+      answer?.differences.some(({ access }) => access),
+      run.stdout,
+    ).toBe(changesAccess)
     await expectDone(site.run('status'))
     // The peer URL of this single member differs from the inventory until the conversion gives it TLS.
     ids = await memberIds(site, kind === 'k3s' ? 4 : 0)
@@ -34,7 +41,7 @@ export function testAdoption(kind: string, hosts: readonly NodeName[], ...flags:
   })
 
   test('adopt --convert changes one member after the other', { timeout: 400_000 }, async () => {
-    await whileClientsWrite(site, () => site.run('adopt --convert', ...yes))
+    await whileClientsWrite(site, () => site.run('adopt --convert', ...convert))
     expect(await memberIds(site)).toEqual(ids)
     await expectDone(site.run('status'))
     await expectDone(site.run('plan --detailed-exitcode'))
@@ -44,7 +51,7 @@ export function testAdoption(kind: string, hosts: readonly NodeName[], ...flags:
     const name = (await membersOf(site))[0]?.name ?? ''
     await whileClientsWrite(site, () => site.run('adopt --revert', name, ...yes))
     await expectDone(site.run('status'))
-    const again = await whileClientsWrite(site, () => site.run('adopt --convert', ...yes))
+    const again = await whileClientsWrite(site, () => site.run('adopt --convert', ...convert))
     expect(summaryOf(again).restarted).toEqual([name])
     expect(await memberIds(site)).toEqual(ids)
   })

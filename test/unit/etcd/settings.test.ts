@@ -162,7 +162,11 @@ describe('invalid names', () => {
       'https://a:4001,https://a:4002',
       ['set `nodes.NAME.client.port` to 4001', '--dport 4002 -j REDIRECT --to-ports 4001'],
     ],
-    ['listen-client-urls', 'https://127.0.0.1:2379,https://10.0.0.1:2379', ['one address (0.0.0.0 for all)']],
+    [
+      'listen-client-urls',
+      'https://127.0.0.1:2379,https://10.0.0.1:2379',
+      ['addresses (0.0.0.0 for all) and one port'],
+    ],
   ])('the error for several URLs in %s says what to do instead: %j', (name, value, parts) => {
     const [problem] = checkSettings({ [name]: value }, '3.6.16').problems
     for (const part of parts) expect(problem?.next).toContain(part)

@@ -10,8 +10,8 @@ const inventory = (settings: Record<string, unknown>, parts: Record<string, unkn
 
 describe('refuses a setting with which members would reject the certificates', () => {
   test.each<[Record<string, unknown>, RegExp]>([
-    [{ 'peer-cert-allowed-cn': 'etcd-peer' }, /^settings.peer-cert-allowed-cn: members would reject each other/],
-    [{ 'client-cert-allowed-hostname': 'client.corp' }, /client certificates contain no host name/],
+    [{ 'peer-cert-allowed-cn': 'x'.repeat(65) }, /^settings.peer-cert-allowed-cn: has 65 characters/],
+    [{ 'client-cert-allowed-hostname': 'a b' }, /neither an address nor a DNS name/],
     [{ 'cipher-suites': [rsa], 'tls-max-version': 'TLS1.2' }, /certificates have ECDSA keys/],
     [{ 'cipher-suites': [strong] }, /HTTP\/2 needs/],
   ])('%o', (settings, message) => {
@@ -24,9 +24,9 @@ describe('refuses a setting with which members would reject the certificates', (
 
   test('also for a single node, at its own line', () => {
     const node1 = { address: '10.0.0.1', settings: { 'peer-cert-allowed-cn': 'node2' } }
-    expect(refusals(inventory({}, { nodes: { ...three, node1 } }))).toEqual([
-      expect.stringMatching(/^nodes.node1.settings.peer-cert-allowed-cn: .* such as node3$/),
-    ])
+    expect(refusals(inventory({ 'peer-cert-allowed-cn': 'peer' }, { nodes: { ...three, node1 } }))).toContainEqual(
+      expect.stringMatching(/^nodes.node1.settings.peer-cert-allowed-cn: no name is allowed by all members/),
+    )
   })
 })
 
@@ -34,7 +34,8 @@ describe('accepts a setting that fits', () => {
   test.each<[Record<string, unknown>, Record<string, unknown>]>([
     [{ 'peer-cert-allowed-cn': ['node1', 'node2', 'node3'] }, {}],
     [{ 'peer-cert-allowed-cn': 'prod' }, { tls: { certificates: 'shared' } }],
-    [{ 'peer-cert-allowed-cn': 'etcd-peer' }, { nodes: { node1: { address: '10.0.0.1' } } }],
+    [{ 'peer-cert-allowed-cn': 'etcd-peer' }, {}],
+    [{ 'client-cert-allowed-hostname': 'client.corp' }, {}],
     [{ 'client-cert-allowed-hostname': 'client.corp' }, { tls: { mode: 'off' } }],
     [{ 'client-cert-allowed-hostname': 'client.corp' }, { tls: { mode: 'server' } }],
     [{ 'cipher-suites': [rsa, ecdsa], 'tls-max-version': 'TLS1.2' }, {}],

@@ -105,9 +105,9 @@ describe('invalid values', () => {
       'nodes.node2.client.port: is a list in brackets; a member has only one client port; redirect other ports in the firewall of each host: iptables -t nat -A PREROUTING -p tcp --dport 4001 -j REDIRECT --to-ports 2379',
     ],
     [
-      'several addresses to listen on',
-      node({ peer: { listen: ['10.0.0.2', '10.1.0.2'] } }),
-      'nodes.node2.peer.listen: is a list in brackets; write one address, or 0.0.0.0 for all addresses of the host',
+      'an address to listen on beside all addresses',
+      node({ peer: { listen: ['10.0.0.2', '0.0.0.0'] } }),
+      'nodes.node2.peer.listen: 0.0.0.0 includes all other addresses: write only that one',
     ],
     [
       'a node name with a comma',

@@ -6,7 +6,14 @@ import { found, survey } from './samples.ts'
 const about = { cluster: 'prod', ssh: undefined }
 
 test('writes only what differs from the defaults, and it is a valid inventory', () => {
-  const raw = inventoryOf(survey(found(1), found(2), found(3)), about)
+  const raw = inventoryOf(
+    survey(
+      ...[1, 2, 3].map((index) =>
+        found(index, { 'listen-client-urls': `http://10.0.0.${index}:2379,http://127.0.0.1:2379` }),
+      ),
+    ),
+    about,
+  )
   expect(raw).toEqual({
     cluster: 'prod',
     version: '3.5.21',

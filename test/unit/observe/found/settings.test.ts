@@ -36,5 +36,5 @@ test.each<[string, Given, Record<string, string>]>([
   ],
 ])('%s', async (_, given, settings) => {
   const { arguments: words = [], environment = [], config } = given
-  expect(await settingsOf({ arguments: words, environment, config })).toEqual(settings)
+  expect(await settingsOf({ arguments: words, environment, config, version: '3.5.21' })).toEqual(settings)
 })

@@ -1,0 +1,115 @@
+import { parse } from 'yaml'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { caKeyOf } from '../../observe/found/access.ts'
+import { issuerOf, revocationsOf } from '../../observe/found/admission.ts'
+import type { FoundEtcd } from '../../observe/found/etcd.ts'
+import { readSettings } from '../../observe/found/settings.ts'
+import { canonicalSerial } from '../../pki/certificate.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { noColors } from '../../ui/colors.ts'
+import { table } from '../../ui/table.ts'
+import { effectsOf, flagEffect, type Effect } from './effects.ts'
+import { namesFor } from './inventory-of.ts'
+import type { Obstacle } from './obstacles.ts'
+import { runningLater, runningNow, type FuturePki, type ReadMember } from './running.ts'
+import { versionOf, type Survey } from './survey.ts'
+import { unkeptSettings } from './unkept.ts'
+
+/** One effect that the conversion changes. */
+export interface Difference extends Pick<Effect, 'access'> {
+  member: string
+  subject: string
+  now: string
+  after: string
+}
+
+export interface Comparison {
+  differences: Difference[]
+  obstacles: Obstacle[]
+}
+
+/** The option that gives consent to differences in access. */
+export const accessOption = '--allow-access-changes'
+
+/** Compares each running member with the one that its node describes. Every setting is kept, a difference or an obstacle. */
+export function compareMembers(
+  cluster: Cluster,
+  pairs: readonly { node: Node; member: ReadMember }[],
+  pki: FuturePki,
+): Comparison {
+  return {
+    differences: pairs.flatMap(({ node, member }) => {
+      const [now, later] = [runningNow(member), runningLater(cluster, node, member, pki)]
+      const [before, after] = [effectsOf(now), effectsOf(later)]
+      const changed = [...new Set([...before.keys(), ...after.keys()])].flatMap((subject): Difference[] => {
+        const one = before.get(subject) ?? flagEffect(subject, undefined, now.version)
+        const other = after.get(subject) ?? flagEffect(subject, undefined, now.version)
+        if (one.key === other.key) return []
+        const text = one.text === other.text ? `${other.text} (other ones)` : other.text
+        return [{ member: node.name, subject, now: one.text, after: text, ...(one.access && { access: one.access }) }]
+      })
+      const { ignored } = readSettings(member.etcd, parse)
+      const leftOut = ignored.map((subject) => ({ member: node.name, subject, now: ignoredNow, after: 'not set' }))
+      return [...changed, ...leftOut]
+    }),
+    obstacles: pairs.flatMap(({ node, member }) => unkeptSettings(cluster, node, member)),
+  }
+}
+
+/** Compares the members of a survey with the inventory that was written for them. */
+export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison {
+  const names = namesFor(members)
+  const pairs = members.flatMap(({ etcd, ...member }, index) => {
+    const node = cluster.nodes.find(({ name }) => name === names[index])
+    const isComparable = node !== undefined && etcd !== undefined && versionOf({ ...member, etcd }) !== undefined
+    return isComparable ? [{ node, member: { ...member, etcd } }] : []
+  })
+  return compareMembers(
+    cluster,
+    pairs,
+    futurePki(
+      cluster,
+      members.flatMap(({ etcd }) => etcd ?? []),
+    ),
+  )
+}
+
+const ignoredNow = 'ignored by etcd'
+
+/** `hasKey`: the user has named the key of the CA. Without any key, the conversion adds a CA of its own. */
+export function futurePki(
+  { tls }: Cluster,
+  etcds: readonly FoundEtcd[],
+  { store, hasKey = false }: { store?: PkiStore | undefined; hasKey?: boolean } = {},
+): FuturePki {
+  const found = [...revocationsOf(etcds), ...(store?.revoked ?? [])].map(({ serial }) => serial)
+  const revoked = [...new Set([...found, ...(tls.revoked ?? []).map(canonicalSerial)])]
+  if (store !== undefined) return { trusted: store.trust().client, revoked, canIssue: store.canIssue }
+  const ca = etcds.flatMap((etcd) => issuerOf(etcd) ?? []).slice(0, 1)
+  const canIssue = hasKey || ca.length === 0 || etcds.some((etcd) => caKeyOf(etcd) !== undefined)
+  const own = { subject: 'a new CA in pki/', fingerprint: '' }
+  return { trusted: canIssue && ca.length > 0 ? ca : [...ca, own], revoked, canIssue }
+}
+
+/** A table with one row for each difference. Members with the same difference share a row, as do all ignored settings. */
+export function differenceLines(
+  differences: readonly (Omit<Difference, 'access'> & { access?: string | boolean })[],
+): string[] {
+  const ignored = [...new Set(differences.flatMap(({ now, subject }) => (now === ignoredNow ? [subject] : [])))]
+  const last =
+    ignored.length === 0 ? [] : [`left out, because this release of etcd ignores them: ${ignored.join(', ')}`]
+  const changes = differences.filter(({ now }) => now !== ignoredNow)
+  if (changes.length === 0) return ['the conversion keeps all sockets, access rules and settings', ...last]
+  const same = Map.groupBy(changes, ({ subject, now, after }) => JSON.stringify([subject, now, after]))
+  const rows = [...same.values()].flatMap((all) =>
+    all.slice(0, 1).map(({ access, subject, now, after }) => {
+      return [all.map(({ member }) => member).join(','), `${subject}${access ? ' (!)' : ''}`, now, after]
+    }),
+  )
+  const columns = ['MEMBER', 'WHAT', 'NOW', 'AFTERWARDS'].map((title) => ({ title }))
+  const lines = table(columns, rows, { colors: noColors }).split('\n')
+  const mark = changes.some(({ access }) => Boolean(access))
+    ? [`  (!) changes who may connect, or where: the conversion needs ${accessOption}`]
+    : []
+  return ['the conversion changes:', ...lines.map((line) => `  ${line}`), ...mark, ...last]
+}

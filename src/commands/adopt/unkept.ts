@@ -1,0 +1,93 @@
+import { flagIn } from '../../etcd/flag-defaults.ts'
+import { readValue } from '../../etcd/setting-values.ts'
+import { peerUrl } from '../../etcd/urls.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { leafOf, revokedAt } from '../../observe/found/admission.ts'
+import { advertised, flagEffect } from './effects.ts'
+import type { Obstacle } from './obstacles.ts'
+import type { ReadMember } from './running.ts'
+
+type Unkept = Omit<Obstacle, 'member'>
+
+/** The differences to which a user cannot simply consent, because the member would lose its data, its peers or an unknown protection. */
+export function unkeptSettings(cluster: Cluster, node: Node, member: ReadMember): Obstacle[] {
+  const all = [directories, peerAddress, values, files, outgoingCertificate].flatMap((find) =>
+    find(member, cluster, node),
+  )
+  return all.map((each) => ({ member: member.entry.name || member.entry.id, ...each }))
+}
+
+function directories({ etcd }: ReadMember, cluster: Cluster, node: Node): Unkept[] {
+  const { data, wal } = clusterOn(cluster, node).paths
+  const moving = (what: string, flag: string, from: string, to: string): Unkept => ({
+    message: `its ${what} is in ${from}, where the unit of etcd-deploy cannot use it`,
+    next: `on one member at a time: stop etcd, move that directory to ${to}, set --${flag} to it, and start etcd`,
+  })
+  const { dataDir, walDir } = etcd
+  const isWalKept = walDir === undefined || [wal, `${wal}/member`].includes(walDir)
+  return [
+    ...(dataDir === data ? [] : [moving('data', 'data-dir', dataDir, data)]),
+    ...(isWalKept ? [] : [moving('log (WAL)', 'wal-dir', walDir, wal ?? `${data}/member/wal`)]),
+  ]
+}
+
+/** Another scheme is an obstacle of TLS, and several URLs are one of their own. */
+function peerAddress({ entry }: ReadMember, cluster: Cluster, node: Node): Unkept[] {
+  const [url = '', ...others] = entry.peerUrls
+  const wanted = peerUrl(cluster, node).replace(/^https?/, url.startsWith('https:') ? 'https' : 'http')
+  if (others.length > 0 || advertised(url) === advertised(wanted)) return []
+  return [
+    {
+      message: `the other members know it as ${url}, but etcd-deploy needs ${wanted}`,
+      next: `make sure that it listens there, then: etcdctl member update ${entry.id} --peer-urls=${wanted}`,
+    },
+  ]
+}
+
+/** A value in the inventory is the user's choice, so it is only a difference. */
+function values({ etcd }: ReadMember, { version }: Cluster, node: Node): Unkept[] {
+  return Object.entries(etcd.settings).flatMap(([name, value]) => {
+    const flag = flagIn(name, version)
+    if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined || name in node.settings) return []
+    const read = readValue(flag, value, version)
+    if ('value' in read || flagEffect(name, value, version).key === flagEffect(name, undefined, version).key) return []
+    return [
+      {
+        message: `it runs with a value of ${name} that etcd-deploy cannot set: it ${read.message}`,
+        next: `choose another value in the inventory: settings: { '${name}': … }`,
+      },
+    ]
+  })
+}
+
+function files({ etcd }: ReadMember): Unkept[] {
+  const lists = (['client', 'peer'] as const).filter((port) => revokedAt(etcd, port) === undefined)
+  return [
+    ...lists.map((port) => ({
+      message: `its revocation list ${etcd.settings[`${port}-crl-file`]} cannot be read`,
+      next: 'restore that file, in PEM or DER',
+    })),
+    ...(etcd.settings['config-file'] === undefined
+      ? []
+      : [
+          {
+            message: 'its configuration file is missing or is no valid YAML, so its settings are unknown',
+            next: 'restore the file with which it was started, and run etcd-deploy adopt again',
+          },
+        ]),
+  ]
+}
+
+function outgoingCertificate({ etcd }: ReadMember): Unkept[] {
+  const usages = leafOf(etcd, 'peer')?.usages ?? []
+  const isUsable = usages.length === 0 || usages.includes('clientAuth') || usages.includes('any')
+  if (isUsable || etcd.settings['peer-client-cert-file'] === undefined) return []
+  return [
+    {
+      message:
+        'it connects to its peers with a certificate of its own (peer-client-cert-file), but etcd-deploy has one for both directions',
+      next: 'replace peer-cert-file by a certificate with the usages serverAuth and clientAuth; etcd reads it without a restart',
+    },
+  ]
+}

@@ -1,0 +1,24 @@
+import { refusedError } from '../errors.ts'
+import type { Cluster } from '../inventory/model.ts'
+import { ownClient } from '../inventory/rules.ts'
+import { canonicalSerial } from '../pki/certificate.ts'
+import type { Revocation } from '../pki/state.ts'
+import type { PkiStore } from '../pki/store.ts'
+
+/** The serial numbers in `tls.revoked` that `pki/` lacks. Refuses one that a member or etcdctl on the hosts still uses. */
+export function listedRevocations({ tls }: Cluster, store: PkiStore | undefined): Revocation[] {
+  const listed = tls.mode === 'off' ? [] : (tls.revoked ?? []).map(canonicalSerial)
+  const missing = listed.filter((serial) => store?.isRevoked(serial) !== true)
+  const used = store?.issued.find(
+    ({ name, kind, serial, ca }) =>
+      missing.includes(serial) &&
+      (kind !== 'client' || name === ownClient) &&
+      store.leaf(name, kind, ca)?.serial === serial,
+  )
+  if (used !== undefined)
+    throw refusedError({
+      message: `tls.revoked contains ${used.serial}, the present ${used.kind} certificate of ${used.name}`,
+      next: 'remove it from the list, replace the certificate with etcd-deploy rotate-certs, and add it again',
+    })
+  return missing.map((serial) => ({ serial, revokedAt: new Date().toISOString(), reason: 'unspecified' }))
+}

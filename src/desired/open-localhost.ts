@@ -1,0 +1,34 @@
+import { warningOn, type Problem } from '../engine/problem.ts'
+import type { Cluster, Node } from '../inventory/model.ts'
+import { endpointsOn } from '../observe/configured-endpoints.ts'
+import { reached, type ObservedState, type ReachedHost } from '../observe/state.ts'
+
+/** Earlier releases let a node at `localhost` listen on all addresses. Its clients may rely on that, so it stays until `listen` is set. */
+export function withOpenLocalhost(cluster: Cluster, node: Node, host: ReachedHost): Node {
+  return openPorts(cluster, node, host).reduce(
+    (kept, kind) => ({ ...kept, [kind]: { ...kept[kind], listen: '0.0.0.0' } }),
+    node,
+  )
+}
+
+export function openLocalhostProblems(cluster: Cluster, seen: ObservedState): Problem[] {
+  return cluster.nodes.flatMap((node) => {
+    const host = reached(seen, node.name)
+    const open = host === undefined ? [] : openPorts(cluster, node, host)
+    if (open.length === 0) return []
+    const keys = open.map((kind) => `${kind}.listen`).join(' and ')
+    return [
+      warningOn(node.name, {
+        message: 'its address is localhost, but the member listens on all addresses, so other machines can connect',
+        next: `set ${keys} of the node to '127.0.0.1', or to '0.0.0.0' to keep that; then run: etcd-deploy up`,
+      }),
+    ]
+  })
+}
+
+function openPorts(cluster: Cluster, { localByDefault = [] }: Node, host: ReachedHost): ('peer' | 'client')[] {
+  return localByDefault.filter((kind) => {
+    const now = endpointsOn(cluster, host)?.[kind]
+    return now?.address === 'localhost' && now.listen === '0.0.0.0'
+  })
+}
