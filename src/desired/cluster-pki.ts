@@ -7,6 +7,7 @@ import type { Certificate } from '../pki/certificate.ts'
 import type { Passphrase } from '../pki/ca-key.ts'
 import { crlTimes } from '../pki/crl-times.ts'
 import type { IssueTimes } from '../pki/leaf.ts'
+import { namesHost } from '../pki/names-host.ts'
 import { createPki, openPki } from '../pki/open.ts'
 import { reissueReasons } from '../pki/reissue.ts'
 import type { PkiStore } from '../pki/store.ts'
@@ -16,6 +17,7 @@ import { allowedRequest, refuseForbidden } from './ca-limits.ts'
 import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from './issue-times.ts'
 import { adminName, leafRequests, unsettledAddresses, type NamedRequest } from './certificate-requests.ts'
 import { caTargetOf, moveCa, type CaRotation, type CaTarget } from './ca-stages.ts'
+import { listedRevocations } from './listed-revocations.ts'
 import { asksFor, type Renewal } from './renewal.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from './revoked-clients.ts'
@@ -112,6 +114,7 @@ export class ClusterPki {
   /** A renewal of all members also renews the revocation list, as it expires at the same time. Only once in a run. */
   listIsDue(store: PkiStore): boolean {
     const { renewal } = this.#options
+    if (listedRevocations(this.#cluster, store).length > 0) return true
     if (renewal === undefined || renewal.nodes !== undefined || this.#listBefore !== store.crlNextUpdate.getTime())
       return false
     const daysLeft = (store.crlNextUpdate.getTime() - Date.now()) / 86_400_000
@@ -122,7 +125,8 @@ export class ClusterPki {
   async toBeMade(store: PkiStore | undefined, seen: ObservedState): Promise<string[]> {
     const due =
       store === undefined ? leafRequests(this.#cluster, new Map(reachedHosts(seen))) : await this.#issuable(store, seen)
-    return [...(store === undefined ? [makingCa] : []), ...(due.length === 0 ? [] : [issuing(due)])]
+    const revokes = listedRevocations(this.#cluster, store).length === 0 ? [] : [revoking]
+    return [...(store === undefined ? [makingCa] : []), ...(due.length === 0 ? [] : [issuing(due)]), ...revokes]
   }
 
   /** Writes the CA, the certificates and the ID of a formed cluster to `pki/`, before any host changes. */
@@ -144,6 +148,8 @@ export class ClusterPki {
       const times = issueTimes(seen, Date.now(), shortest(due))
       await this.#task(issuing(due), () => store.issue(due.map((request) => ({ ...request, ...times }))))
     }
+    const listed = listedRevocations(this.#cluster, store)
+    if (listed.length > 0) await this.#task(revoking, () => store.revoke(listed, crlTimes(this.#cluster, new Date())))
     if (opened !== undefined && this.listIsDue(store))
       await this.#task('renew the revocation list', () => store.renewCrl(crlTimes(this.#cluster, new Date())))
     const unremembered = this.unremembered(store, seen, formation)
@@ -187,12 +193,14 @@ export class ClusterPki {
 }
 
 /** Whether a member or client could not connect with a certificate that another tool has issued. */
-function lacksNeeded({ dnsNames, ipAddresses }: Certificate, { spare = [], ...wanted }: NamedRequest): boolean {
-  const named = new Set([...dnsNames, ...ipAddresses])
-  return [...wanted.dnsNames, ...wanted.ipAddresses].some((name) => !named.has(name) && !spare.includes(name))
+function lacksNeeded(certificate: Certificate, { spare = [], ...wanted }: NamedRequest): boolean {
+  return [...wanted.dnsNames, ...wanted.ipAddresses].some(
+    (name) => !namesHost(certificate, name) && !spare.includes(name),
+  )
 }
 
 const makingCa = 'make the CA'
+const revoking = 'revoke the certificates in tls.revoked'
 
 function issuing({ length }: readonly NamedRequest[]): string {
   return `issue ${length} certificate${length === 1 ? '' : 's'}`

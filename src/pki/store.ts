@@ -284,11 +284,12 @@ export class PkiStore {
     return { folder: this.folder, revisions, passphrase: this.#passphrase }
   }
 
-  /** Signed by the CA that also signs certificates, because etcd checks only the serials. The revision is the number of the CRL. */
+  /** Signed by the CA that signs certificates, or by the next one if its key is lost: etcd checks only the serials. The revision is the number of the CRL. */
   async #signedCrl(contents: Contents, state: State, times: CrlTimes): Promise<Omit<Changed<never>, 'result'>> {
     const number = state.revision + 1
     const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
-    const crl = await makeCrl(await this.#issuer(state.ca.issues), { ...times, revoked, number })
+    const signer = this.canIssue ? state.ca.issues : (this.next ?? state.ca.issues)
+    const crl = await makeCrl(await this.#issuer(signer), { ...times, revoked, number })
     return { contents: { ...contents, crl, state: { ...state, crl: number } }, files: { [crlFile]: crl } }
   }
 

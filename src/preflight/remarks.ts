@@ -1,3 +1,4 @@
+import { openLocalhostProblems } from '../desired/open-localhost.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { unitChecksum } from '../etcd/member-env.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
@@ -17,6 +18,7 @@ export function memberRemarks(cluster: Cluster, seen: ObservedState, after = see
   const previous = hosts.filter(([host, on]) => runsPreviousUnit(cluster, on) && !proxied.includes(host))
   const fragmented = hosts.filter(([, on]) => hasMuchFreeSpace(on))
   return [
+    ...openLocalhostProblems(cluster, seen),
     ...remark(
       newer.map(({ host }) => host),
       newerText(newer.map(({ writer }) => writer)),

@@ -12,12 +12,14 @@ import { secretReader } from '../../session/secrets.ts'
 import { createAsk } from '../../ui/ask.ts'
 import { cleanLine } from '../../ui/text.ts'
 import { binariesOf } from './binaries-option.ts'
+import { compareSurvey } from './differences.ts'
 import { hostNotes } from './host-obstacles.ts'
 import { needLines, needsOf } from './needs.ts'
 import { inventoryOf, inventoryText } from './inventory-of.ts'
 import { obstaclesTo } from './obstacles.ts'
 import { adoptJson, reportLines } from './report.ts'
 import { surveyCluster, type Survey } from './survey.ts'
+import { validInventory } from './valid-inventory.ts'
 
 export interface LookOptions extends Pick<
   InitOptions,
@@ -59,11 +61,11 @@ export function look(addresses: readonly string[], options: LookOptions): Promis
       places: placesOf(options.nodes),
       port: options.port,
     })
-    const raw = {
+    const found = {
       ...inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh }),
       ...(binaries !== undefined && { binaries }),
     }
-    const examined = examineInventory(raw, { file, connects: false })
+    const { raw, examined } = validInventory(found, file)
     if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
     await createInventory(
       file,
@@ -72,7 +74,8 @@ export function look(addresses: readonly string[], options: LookOptions): Promis
     )
     stopListening()
     const needs = needsOf(survey, new Date())
-    const json = { ...adoptJson(survey, obstaclesTo(survey, new Date()), file), needs }
+    const { differences, obstacles } = compareSurvey(examined.cluster, survey)
+    const json = { ...adoptJson(survey, [...obstaclesTo(survey, new Date()), ...obstacles], file, differences), needs }
     const notes = hostNotes(new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : []))))
     if (options.json === true) process.stdout.write(`${JSON.stringify(json)}\n`)
     else

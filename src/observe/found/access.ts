@@ -1,5 +1,6 @@
 import { isWildcard, placeIn } from '../../etcd/urls.ts'
 import { signedBy, type Certificate } from '../../pki/certificate.ts'
+import { admits } from './admission.ts'
 import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from './etcd.ts'
 
 /** How programs on its host reach an etcd. The paths are those of the host; without TLS, those of the certificates are empty. */
@@ -64,14 +65,13 @@ export interface ClientCertificate {
 
 /** The client certificates on the host that the member accepts, the best one first. With etcd's auth, only the user root may do everything. */
 export function clientCertificates(etcd: FoundEtcd, now: Date): ClientCertificate[] {
-  const authorities = certificateAt(etcd, fileOf(etcd, 'trusted-ca-file'))?.chain ?? []
   return etcd.certificates
     .flatMap((cert): (ClientCertificate & { rank: number })[] => {
       const [leaf] = cert.chain
       const key = keyOf(etcd, cert.path)
       if (leaf === undefined || key === undefined || leaf.isCa || leaf.notAfter <= now) return []
       if (leaf.usages.length > 0 && !leaf.usages.some((usage) => usage === 'clientAuth' || usage === 'any')) return []
-      if (authorities.length > 0 && !authorities.some((ca) => signedBy(leaf, ca))) return []
+      if (!admits(etcd, leaf)) return []
       return [{ cert, key, rank: rankOf(leaf, cert.path) }]
     })
     .toSorted((one, other) => one.rank - other.rank)

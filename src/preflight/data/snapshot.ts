@@ -29,7 +29,12 @@ export function checkAuth(
   { tls }: Cluster,
   { file, authEnabled = false }: Pick<SnapshotToRestore, 'file' | 'authEnabled'>,
 ): Problem[] {
-  if (!authEnabled || tls.mode === 'mutual') return []
+  if (!authEnabled || (tls.mode === 'mutual' && tls.clientCertAuth !== false)) return []
+  if (tls.mode === 'mutual')
+    return refusal({
+      message: `${file} has etcd's authentication enabled, but with tls.clientCertAuth: false etcd-deploy cannot log in by its certificate`,
+      next: 'remove tls.clientCertAuth from the inventory',
+    })
   return refusal({
     message: `${file} has etcd's authentication enabled, which needs client certificates, but tls.mode is ${tls.mode}`,
     next: "set tls: { mode: 'mutual' } in the inventory",

@@ -30,7 +30,7 @@ export async function seeMembers(
   const found = await Promise.all(
     others.map(async (node): Promise<[string, Node]> => {
       const all = await findEtcd({ ...context, onLendingError }, node.name, layoutOf(cluster).adminDir).catch(() => [])
-      const own = all.find(({ dataDir }) => dataDir === clusterOn(cluster, node).paths.data)
+      const own = all.find(({ dataDir }) => [clusterOn(cluster, node).paths.data, node.foundData].includes(dataDir))
       return [node.name, own === undefined ? node : { ...node, found: asMember(own, now) }]
     }),
   )
