@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 
 import type { ExitCode } from '../errors.ts'
-import { helped, withHostOptions } from './command-options.ts'
+import { helped, noSnapshot, withHostOptions } from './command-options.ts'
 import type { CommonOptions } from '../session/options.ts'
 import type { RestoreOptions } from '../commands/snapshot/restore.ts'
 import type { SnapshotTestOptions } from '../commands/snapshot/test.ts'
@@ -29,18 +29,30 @@ export function addSnapshot(root: Command, end: (code: ExitCode) => void): void 
 
   withHostOptions(snapshot.command('test'), ['snapshot test backup.db', 'snapshot test --latest'])
     .description('restore a snapshot into a throwaway etcd on one host, and compare all keys and values')
-    .argument('[file]', 'local snapshot file')
+    .argument('[file]', 'local snapshot file, or the name of a backup')
     .option('--latest', 'the newest backup on any host')
+    .option('--cluster-id <id>', 'with --latest: choose the cluster, if there are backups of several')
+    .option('--skip-hash-check', copy)
     .action(async (file: string | undefined, options: SnapshotTestOptions) =>
       end(await (await import('../commands/snapshot/test.ts')).snapshotTest(file, options)),
     )
 
-  withHostOptions(snapshot.command('restore'), ['snapshot restore backup.db', 'snapshot restore --latest'])
-    .description('create a new cluster from a snapshot, after down or on new hosts')
-    .argument('[file]', 'local snapshot file, which may be packed (.gz, .zst, .zip)')
+  const restores = [
+    'snapshot restore --replace backup.db',
+    'snapshot restore --replace 2026-11-21T06-00-00Z-node1',
+    'snapshot restore --replace --latest --gone node3',
+    'snapshot restore backup.db',
+  ]
+  withHostOptions(snapshot.command('restore'), restores)
+    .description('create a new cluster from a snapshot: on empty hosts, or with --replace instead of the present one')
+    .argument('[file]', 'local snapshot file, which may be packed (.gz, .zst, .zip), or the name of a backup')
+    .option('--replace', 'end the present cluster, after all checks and a question; its data is renamed')
     .option('--latest', 'the newest backup on any host, after a test')
     .option('--cluster-id <id>', 'with --latest: choose the cluster, if there are backups of several')
+    .option('--gone <nodes>', 'confirm that these hosts are dead or switched off (names, separated by commas)')
     .option('--skip-hash-check', copy)
+    .option('--no-snapshot', `with --replace: ${noSnapshot}`)
+    .option('--abort', 'cancel an unfinished --replace, if the old cluster still has its data')
     .action(async (file: string | undefined, options: RestoreOptions) =>
       end(await (await import('../commands/snapshot/restore.ts')).snapshotRestore(file, options)),
     )

@@ -24,12 +24,17 @@ export interface DesiredState {
   leaves?: (Pick<RemovedMember, 'name' | 'id'> & Pick<Node, 'paths'>) | undefined
   /** The snapshot from which the new cluster is restored. */
   restores?: SnapshotWanted | undefined
+  /** The binaries stay on the hosts when the cluster is removed. */
+  keepsBinaries?: boolean
   members: ReadonlyMap<NodeName, DesiredMember>
   /** Hosts selected by `--on`. The engine drops changes of all others, so a step that chooses one host must choose one of these. */
   on?: ReadonlySet<NodeName> | undefined
 }
 
-export type SnapshotWanted = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'>
+export type SnapshotWanted = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> & {
+  /** The amount by which the revision is raised. */
+  raise?: number
+}
 
 export interface RemovedMember {
   /** Name in the inventory, else in etcd. If it never had one, its ID. */

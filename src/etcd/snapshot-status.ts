@@ -21,7 +21,7 @@ export interface SnapshotStatus extends SnapshotContents {
 
 /** What a restore needs to know. If the checksum is correct, the contents are optional: etcd's own tool may read what this code cannot. */
 export type SnapshotToRestore = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> &
-  Partial<Pick<SnapshotStatus, 'revision' | 'clusterVersion' | 'authEnabled' | 'alarms'>>
+  Partial<SnapshotContents>
 
 export function snapshotToRestore(file: string, options: { skipHashCheck?: boolean }): SnapshotToRestore {
   return opening(file, (path, descriptor) => {

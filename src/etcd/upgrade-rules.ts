@@ -14,7 +14,7 @@ export function refuseStep(
       message: `etcd-deploy cannot downgrade ${from} to ${to}: a running cluster can only go back to 3.5 or newer`,
       next: [
         stay,
-        `or restore the snapshot from before the upgrade, without all writes since then: etcd-deploy down, set version: '${to}' in the inventory, etcd-deploy snapshot restore ${snapshot}`,
+        `or restore the snapshot from before the upgrade, without all writes since then: set version: '${to}' in the inventory, then etcd-deploy snapshot restore --replace ${snapshot}`,
       ],
     }
   if (after < before - 1)

@@ -26,6 +26,8 @@ export interface State {
   /** Clusters that ended. `members`: those that may still run. */
   closed: (Formed & { closedAt: string })[]
   left?: Left[]
+  /** The highest revision of etcd that was seen in any of these clusters. A restored cluster starts above it. */
+  etcdRevision?: number
 }
 
 /** A removed member whose host still needs a cleanup. The host may be unreachable for a long time. */
@@ -139,6 +141,13 @@ export function withClosed(
   const { members: _, ...cluster } = formed
   const closed = { ...cluster, closedAt, ...(running.length === 0 ? {} : { members: [...running] }) }
   return { ...rest, closed: [...state.closed, closed] }
+}
+
+/** The same for a cluster that was given up while it was formed, so that `pki/` may not know it yet. */
+export function withAbandoned(state: State, abandoned: State['closed'][number]): State | undefined {
+  if (state.formed?.clusterId === abandoned.clusterId) return withClosed(state, abandoned.closedAt, abandoned.members)
+  if (state.closed.some(({ clusterId }) => clusterId === abandoned.clusterId)) return undefined
+  return { ...state, closed: [...state.closed, abandoned] }
 }
 
 /** Records the members of the formed cluster, and removes them from the ended ones. Returns undefined if nothing changes. */

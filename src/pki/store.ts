@@ -14,6 +14,7 @@ import { importedTarget, nextGeneration, withIssuing, withTrusted } from './rota
 import {
   endedMembers,
   leafKey,
+  withAbandoned,
   withClosed,
   withFormed,
   withLeft,
@@ -109,6 +110,11 @@ export class PkiStore {
   /** Removed members whose hosts still need a cleanup. */
   get left(): readonly Left[] {
     return this.#contents.state.left ?? []
+  }
+
+  /** The highest revision of etcd that was recorded. */
+  get etcdRevision(): number {
+    return this.#contents.state.etcdRevision ?? 0
   }
 
   /** Throws if the CA key is missing or the passphrase is wrong. */
@@ -252,6 +258,16 @@ export class PkiStore {
    */
   async close(closedAt: Date, running?: readonly RecordedMember[]): Promise<void> {
     await this.#changeState((state) => withClosed(state, closedAt.toISOString(), running))
+  }
+
+  /** Records the end of a cluster that a restore has given up. `members`: those that may still run. */
+  async abandon(cluster: Omit<Formed, 'formedAt'>, now: Date): Promise<void> {
+    const time = now.toISOString()
+    await this.#changeState((state) => withAbandoned(state, { ...cluster, formedAt: time, closedAt: time }))
+  }
+
+  async rememberEtcdRevision(etcdRevision: number): Promise<void> {
+    await this.#changeState((state) => (etcdRevision > this.etcdRevision ? { ...state, etcdRevision } : undefined))
   }
 
   /** Forgets members of ended clusters after they were seen stopped. */

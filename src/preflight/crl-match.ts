@@ -3,6 +3,7 @@ import { layoutOf } from '../etcd/layout.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { crlSignedBy } from '../pki/crl.ts'
 import { readCrl, type Crl } from '../pki/read-crl.ts'
+import type { Revocation } from '../pki/state.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import { otherPki } from './pki-match.ts'
@@ -30,6 +31,14 @@ export async function checkCrlMatch(
         `the copy that revoked serial ${serial}`,
       ),
     )
+}
+
+/** The revocations that hosts have from a later copy of `pki/`. */
+export async function lackedRevocations(cluster: Cluster, seen: ObservedState, store: PkiStore): Promise<Revocation[]> {
+  const lists = reachedHosts(seen).flatMap(([, on]) => listOn(on, layoutOf(cluster).clientCrl) ?? [])
+  const lacking = lists.filter(({ revoked }) => revoked.some(({ serial }) => !store.isRevoked(serial)))
+  const ours = await Promise.all(lacking.map((crl) => isOurs(store, crl)))
+  return lacking.filter((_, index) => ours[index]).flatMap(({ revoked }) => revoked)
 }
 
 /** An unreadable CRL is replaced, because etcd refuses all clients with it. */

@@ -58,7 +58,7 @@ function binarySpace(host: NodeName, path: string, freeKiB: number): Problem[] {
   ]
 }
 
-const binariesMiB = 80
+export const binariesMiB = 80
 
 /** `member replace` and `down` keep the previous data. While the cluster has quorum, it is not needed. */
 function copiesToDelete(host: string, path: string, { dataEntries }: ReachedHost): string[] {

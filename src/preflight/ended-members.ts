@@ -55,7 +55,7 @@ function goneWarning({ nodes }: Cluster, member: EndedMember, place: string, sta
   const { name, peer, closedAt } = member
   const isNameReused = nodes.some((node) => node.name === name && !isSamePlace(node, member))
   const remove = `etcd-deploy member remove ${isNameReused ? peer.address : name}`
-  const old = `the cluster that recover replaced on ${closedAt.slice(0, 10)}`
+  const old = `the cluster that was replaced on ${closedAt.slice(0, 10)}`
   if (state === 'may still run')
     return new EndedMemberWarning(member, {
       message: `${place} is gone, but may come back with the data of ${old}`,

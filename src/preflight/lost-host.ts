@@ -35,8 +35,8 @@ export function waysWithout(cluster: Cluster, name: NodeName, seen: ObservedStat
 /** For `status`, which otherwise lists only the single hosts. */
 export function lostQuorumProblems(cluster: Cluster, seen: ObservedState): Problem[] {
   const lost = lostHosts(cluster, seen)
-  if (!reachedHosts(seen).some(([, { formed }]) => formed !== undefined) || !isQuorumLost(cluster, lost, seen))
-    return []
+  const isFormed = learnersLeft(seen) > 0 || reachedHosts(seen).some(([, { formed }]) => formed !== undefined)
+  if (!isFormed || !isQuorumLost(cluster, lost, seen)) return []
   return [
     warningOn(lost.join(', '), { message: 'the other members are too few for a quorum', next: recoverAdvice(lost) }),
   ]
@@ -49,5 +49,11 @@ function lostHosts(cluster: Cluster, seen: ObservedState): NodeName[] {
 function isQuorumLost({ nodes }: Cluster, lost: readonly NodeName[], seen: ObservedState): boolean {
   // Members may serve although their hosts refuse the login.
   const serves = reachedHosts(seen).some(([, on]) => isHealthy(on))
-  return !serves && nodes.length - lost.length < quorumOf(nodes.length)
+  const voters = nodes.length - learnersLeft(seen)
+  return !serves && lost.length > 0 && voters - lost.length < quorumOf(voters)
+}
+
+/** Without quorum, etcd returns no member list, but each learner reports its own role. */
+function learnersLeft(seen: ObservedState): number {
+  return reachedHosts(seen).filter(([, { etcd }]) => etcd?.status?.isLearner === true).length
 }

@@ -74,7 +74,7 @@ function isPast(store: PkiStore, authorities: readonly Certificate[]): boolean {
   return trusts(store.ca(store.next)) && !store.trust().peer.every(trusts)
 }
 
-function certificatesIn(on: ReachedHost, path: string): Certificate[] {
+export function certificatesIn(on: ReachedHost, path: string): Certificate[] {
   const text = on.files.get(path)?.text
   if (text === undefined) return []
   try {

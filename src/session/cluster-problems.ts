@@ -1,7 +1,7 @@
 import { concerns, warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { setAsideAt } from '../observe/archived-data.ts'
-import { reachedHosts, type ObservedState } from '../observe/state.ts'
+import { reachedHosts, withHost, type ObservedState } from '../observe/state.ts'
 import type { Left } from '../pki/state.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { checkCopiedData } from '../preflight/data/copied.ts'
@@ -42,7 +42,12 @@ export function clusterProblems(
     ...unreachableMayWait(
       change,
       seen,
-      preflight(cluster, seen, { isFormed, on, command: narrowable(change), keepsFiles: may === 'restart' }),
+      preflight(cluster, change.restores === undefined ? seen : withEnoughSpace(cluster, seen), {
+        isFormed,
+        on,
+        command: narrowable(change),
+        keepsFiles: may === 'restart',
+      }),
     ),
     ...(leaves === undefined || may === 'restart' ? [] : leavingProblems(change.cluster, leaves, all)),
     ...(may === 'form' ? leftProblems(cluster, left, seen) : []),
@@ -73,6 +78,17 @@ export function withoutRemoved(cluster: Cluster, { leaves }: ProviderOptions, se
   return { hosts: new Map([...seen.hosts].filter(([name]) => names.includes(name))) }
 }
 
+/** A restore checks the space for its data itself, as only it knows the size. */
+function withEnoughSpace({ paths }: Cluster, seen: ObservedState): ObservedState {
+  return reachedHosts(seen).reduce(
+    (state, [host]) =>
+      withHost(state, host, ({ space }) => ({
+        space: new Map([...space].map(([path, of]) => [path, path === paths.bin ? of : { ...of, freeKiB: Infinity }])),
+      })),
+    seen,
+  )
+}
+
 /** The command that can leave out a host that is away, with `--on`. */
 function narrowable({ may, on, operation, restores }: ProviderOptions): 'up' | 'restart' | undefined {
   if (may === 'change' || on !== undefined || operation !== undefined || restores !== undefined) return undefined
@@ -85,7 +101,7 @@ function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions,
   return setAsideAt(cluster, seen).map(({ hosts, folders }) =>
     warningOn(hosts.join(', '), {
       message: `the data of an earlier cluster is in ${folders.join(' and ')}; the new cluster starts without it`,
-      next: 'to use this data instead: etcd-deploy down, then etcd-deploy snapshot restore with its snap/db',
+      next: 'to use this data instead, copy its snap/db, then: etcd-deploy snapshot restore --replace db --skip-hash-check',
     }),
   )
 }

@@ -6,13 +6,21 @@ import { mayBeLost } from '../preflight/lost-host.ts'
 import { reachedHosts } from '../observe/state.ts'
 import { unreachableProblems } from '../preflight/unreachable.ts'
 
+interface Removal {
+  /** Nodes whose hosts may stay unreachable. */
+  without?: ReadonlySet<string>
+  /** The ID that etcd gave this cluster, if known. */
+  clusterId?: string | undefined
+  keepsBinaries?: boolean
+}
+
 /**
  * Removes all members and their files, without a quorum check. Accepts an unfinished operation, because after a permanent quorum loss only
- * `down` can end it. `without`: nodes whose hosts may stay unreachable. `clusterId`: the ID that etcd gave this cluster, if known.
+ * `down` can end it.
  */
 export function downProvider(
   cluster: Cluster,
-  { without = new Set(), clusterId }: { without?: ReadonlySet<string>; clusterId?: string | undefined } = {},
+  { without = new Set(), clusterId, keepsBinaries = false }: Removal = {},
 ): HostsProvider {
   return {
     ...hostsProvider(cluster, undefined),
@@ -21,7 +29,12 @@ export function downProvider(
       const unreachable = cluster.nodes.flatMap((node) => {
         const isLost = without.has(node.name)
         const also = [
-          ...(isLost ? [] : [`if this host is lost permanently: etcd-deploy down --without ${node.name}`]),
+          ...(isLost
+            ? [`a restore without this host needs: etcd-deploy snapshot restore FILE --gone ${node.name}`]
+            : [
+                `if this host is lost permanently: etcd-deploy down --without ${node.name}`,
+                `or, to restore a snapshot without it: etcd-deploy snapshot restore --replace FILE --gone ${node.name}`,
+              ]),
           `if this host ever starts again, its member accepts writes; to stop it, run there as root: systemctl disable --now ${cluster.service.name}`,
         ]
         const isAway = isLost || mayBeLost(cluster, node.name, seen)
@@ -32,5 +45,7 @@ export function downProvider(
       return [...unreachable, ...foreign]
     },
     guard: () => undefined,
+    prepare: () =>
+      Promise.resolve({ cluster, formation: { kind: 'bootstrap', token: '' }, members: new Map(), keepsBinaries }),
   }
 }

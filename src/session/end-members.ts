@@ -6,15 +6,20 @@ import { checkClusterId } from '../preflight/data/other-cluster.ts'
 import { downProvider } from './down-provider.ts'
 import { contextOf, type Session } from './session.ts'
 
+interface Ending {
+  moreProblems?: ((seen: ObservedState) => Problem[]) | undefined
+  keepsBinaries?: boolean
+}
+
 /** Removes the members of the cluster with this ID from the hosts of the session, and renames their data. */
 export async function endMembers(
   session: Session,
   clusterId: string,
-  moreProblems: (seen: ObservedState) => Problem[] = () => [],
+  { moreProblems = () => [], keepsBinaries = false }: Ending = {},
 ): Promise<void> {
   const { default: playbook } = await import('../../playbooks/down.ts')
   const stages = playbook({ purge: false }).stages.map((stage) => ({ ...stage, name: 'the old cluster is removed' }))
-  const provider = downProvider(session.cluster, { clusterId })
+  const provider = downProvider(session.cluster, { clusterId, keepsBinaries })
   const check = (now: ObservedState): Problem[] => [
     ...provider.check(now),
     ...checkClusterId(now, clusterId),

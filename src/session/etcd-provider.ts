@@ -20,6 +20,7 @@ import { readHost } from '../observe/parse/host.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
 import { pkiPassphrase } from './secrets.ts'
+import { binariesForRestore } from './restore/binaries.ts'
 import type { Session } from './session.ts'
 import { readOperation } from '../engine/operation.ts'
 import { recordPath } from '../preflight/operation/unfinished.ts'
@@ -195,7 +196,10 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   async #getBinaries(seen: ObservedState, download: boolean): Promise<BroughtBinaries | 'not-at-hand'> {
     if (this.#binaries !== undefined) return this.#binaries
     const architectures = new Set(reachedHosts(seen).flatMap(([, on]) => on.architecture ?? []))
-    const binaries = await bringBinaries({ ...this.#options, architectures, download })
+    const binaries =
+      this.#options.restores === undefined
+        ? await bringBinaries({ ...this.#options, architectures, download })
+        : await binariesForRestore(this.#options, seen)
     if (binaries !== 'not-at-hand') this.#binaries = Promise.resolve(binaries)
     return binaries
   }

@@ -5,14 +5,15 @@ import type { FilePut } from '../host/host.ts'
 import { architectureOf } from '../observe/parse/host.ts'
 import type { Session } from './session.ts'
 
-/** The binaries to upload into `folder` for a throwaway etcd. After `down`, and on new hosts, there is no etcd yet. */
+/** The binaries to upload into `folder` for a throwaway etcd, if the host has none or another release than the inventory. */
 export async function missingPrograms(
   { cluster, connections, signal, emit }: Session,
   host: string,
   folder: string,
 ): Promise<FilePut[]> {
   const options = { what: 'look for etcd', signal, timeoutMs: 30_000 }
-  const script = { text: '[ -x "$1" ] || uname -m', args: [layoutOf(cluster).etcd] }
+  const { etcd, etcdctl } = layoutOf(cluster)
+  const script = { text: machineIfMissing, args: [etcd, etcdctl, cluster.version] }
   const { blocks } = await hostOf(connections, host).run([script], options)
   const machine = blocks[0]?.stdout.trim() ?? ''
   if (machine === '') return []
@@ -24,3 +25,8 @@ export async function missingPrograms(
     return { path: `${folder}/${path.slice(path.lastIndexOf('/') + 1)}`, mode, owner, group, content }
   })
 }
+
+/** etcdctl prints the release, as etcd 3.4 and older do not run on arm64 without a further variable. */
+const machineIfMissing = `
+[ -x "$1" ] && ETCDCTL_API=3 "$2" version 2>&1 | grep -qxF "etcdctl version: $3" || uname -m
+`

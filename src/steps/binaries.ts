@@ -3,6 +3,8 @@ import type { ErrorFacts } from '../errors.ts'
 import { allowInFapolicyd } from '../etcd/diagnosis.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { managedHeader } from '../etcd/unit.ts'
+import { atLeast } from '../etcd/versions.ts'
+import { pushedVersion } from '../observe/pushed-version.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, withFiles, type FileSeen, type ReachedHost } from '../observe/state.ts'
 import { seenOnce, textFile, type FileWant } from '../desired/file.ts'
@@ -92,6 +94,15 @@ export function sumsArguments(cluster: Cluster, wanted: readonly FileWant[]): st
 
 export function missingOf(cluster: Cluster, on: ReachedHost, wanted: readonly FileWant[]): FileWant[] {
   return wanted.filter((want) => binarySum(cluster, on, want.path) !== want.content.sha256)
+}
+
+/** Whether the host has all programs of the inventory's release, unchanged since etcd-deploy has verified them. */
+export function hasVerifiedBinaries(cluster: Cluster, on: ReachedHost): boolean {
+  const { etcd, etcdctl, etcdutl } = layoutOf(cluster)
+  const paths = [etcd, etcdctl, ...(atLeast(cluster.version, '3.6') ? [etcdutl] : [])]
+  return (
+    pushedVersion(cluster, on) === cluster.version && paths.every((path) => binarySum(cluster, on, path) !== undefined)
+  )
 }
 
 export function nameOf({ path }: Pick<FileWant, 'path'>): string {

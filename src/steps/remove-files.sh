@@ -5,7 +5,8 @@ bin=$1 config=$2 admin=$3 state=$4 unit=$5 wrappers=$6 sums=$7 next=$8 old_confi
 # shellcheck disable=SC2086 # One path a word
 rm -f -- "$unit" $wrappers
 systemctl daemon-reload
-if [ -n "$sums" ] && [ -e "$sums" ]; then rm -f -- "$@" "$sums"; rm -rf -- "$next"; fi
+if [ -n "$sums" ] && [ -e "$sums" ]; then rm -f -- "$@" "$sums"; fi
+[ -z "$next" ] || rm -rf -- "$next"
 for folder in "$bin" "$(dirname "$bin")"; do rmdir "$folder" 2>/dev/null || :; done
 rm -rf -- "$config/tls" "$config/etcd.env" "$admin"
 rmdir "$config" 2>/dev/null || :

@@ -60,13 +60,14 @@ export function archiveData({ purge }: { purge: boolean }): EtcdStep {
 export const removeFiles: EtcdStep = {
   name: 'files',
   reservedFor: 'down',
-  next: ({ cluster }, seen) =>
+  next: ({ cluster, keepsBinaries = false }, seen) =>
     changeEach(seen, (on) => {
-      const left = ours(cluster, on)
+      const areOwn = areOwnBinaries(cluster, on)
+      const left = ours(cluster, on, hasOwnBinaries(cluster, on) && !keepsBinaries)
       if (left.length === 0) return undefined
       const at = layoutOf(cluster)
       return {
-        what: 'remove service, binaries and settings',
+        what: keepsBinaries ? 'remove service and settings' : 'remove service, binaries and settings',
         why: `${left.join(', ')} left`,
         script: {
           text: removeAll,
@@ -77,8 +78,8 @@ export const removeFiles: EtcdStep = {
             at.stateDir,
             at.unit,
             ownWrappers(cluster, on).join(' '),
-            removesBinaries(cluster, on) ? at.binarySums : '',
-            at.nextDir,
+            areOwn && !keepsBinaries ? at.binarySums : '',
+            areOwn ? at.nextDir : '',
             formerConfigOf(cluster, on) ?? '',
             at.etcd,
             at.etcdctl,
@@ -92,14 +93,18 @@ export const removeFiles: EtcdStep = {
 }
 
 /** With `binaries.installed`, a later `up` or restore has no other source, even if `adopt` has copied the programs there. */
-function removesBinaries(cluster: Cluster, on: ReachedHost): boolean {
+function areOwnBinaries(cluster: Cluster, on: ReachedHost): boolean {
   return otherOwnerOf(cluster, on, 'binaries') === undefined && !areInstalled(cluster, on)
 }
 
-function ours(cluster: Cluster, on: ReachedHost): string[] {
+/** Whether `removeFiles` finds binaries to delete. */
+export function hasOwnBinaries(cluster: Cluster, on: ReachedHost): boolean {
+  return on.files.has(layoutOf(cluster).binarySums) && areOwnBinaries(cluster, on)
+}
+
+function ours(cluster: Cluster, on: ReachedHost, withBinaries: boolean): string[] {
   const at = layoutOf(cluster)
-  const isPushed = on.files.has(at.binarySums) && removesBinaries(cluster, on)
-  const pushed = isPushed ? [at.binarySums] : []
+  const pushed = withBinaries ? [at.binarySums] : []
   return [
     at.unit,
     ...ownWrappers(cluster, on),

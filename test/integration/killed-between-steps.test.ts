@@ -11,8 +11,9 @@ import { isIncluded } from './support/is-included.ts'
 
 /** Operations that do not edit the inventory write their record during the step "run". Without quorum there is no snapshot. */
 function stepsOf(command: string, name: string): OperationStep[] {
-  if (command === 'member add' || command === 'snapshot restore') return ['run']
-  if (name === 'change-ip: all addresses are gone' || command === 'recover') return ['record', 'inventory', 'run']
+  if (command === 'member add' || name === 'snapshot restore') return ['run']
+  if (name === 'change-ip: all addresses are gone' || ['recover', 'snapshot restore'].includes(command))
+    return ['record', 'inventory', 'run']
   return ['rotate-certs', 'adopt'].includes(command) ? ['snapshot', 'run'] : ['snapshot', 'record', 'inventory', 'run']
 }
 

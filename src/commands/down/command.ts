@@ -33,6 +33,9 @@ import { isSamePlace } from '../../pki/state.ts'
 import { endedCluster, endedWarning } from '../../preflight/ended-members.ts'
 import { isSeenStopped, mayStillBeMember, membersByCertificate } from '../../desired/recorded-members.ts'
 import { seeEnded } from '../../session/forget-ended.ts'
+import { tellV2Keys, v2KeysOf, v2Sentence } from '../../observe/v2-keys.ts'
+import { highestRevision } from '../../session/restore/revision.ts'
+import { lacksBinaries } from './lacks-binaries.ts'
 import { dataFolders } from '../../inventory/paths/data-folders.ts'
 
 export interface DownOptions extends ChangeOptions {
@@ -59,10 +62,12 @@ export function down(options: DownOptions): Promise<ExitCode> {
     refuse(session, foreign.length > 0 || purge ? foreign : checkDeletedData(cluster, before), 'nothing was changed')
     refuse(session, checkAddresses(cluster, before, without), 'nothing was changed')
     await confirmUnlisted(session, before, without)
-    await confirmed(session, purge, recorded)
+    tellV2Keys(session, before)
+    await confirmed(session, purge, recorded, before)
+    const keepsBinaries = !purge && (await lacksBinaries(session, before))
     const { default: playbook } = await import('../../../playbooks/down.ts')
     const context = contextOf({ ...session, on: undefined }, { allowDowntime: true })
-    const provider = downProvider(cluster, { without, clusterId })
+    const provider = downProvider(cluster, { without, clusterId, keepsBinaries })
     const { seen } = await converge(playbook({ purge }).stages, provider, context)
     for (const { hosts, folders } of setAsideAt(cluster, seen))
       emit({ type: 'note', message: `${hosts.join(', ')}: the data is kept in ${folders.join(' and ')}` })
@@ -130,6 +135,7 @@ async function confirmed(
   { cluster, ask }: Session,
   purge: boolean,
   recorded: OperationRecord | undefined,
+  seen: ObservedState,
 ): Promise<void> {
   const names = cluster.nodes.map(({ name }) => name).join(', ')
   const folders = dataFolders(
@@ -140,7 +146,8 @@ async function confirmed(
     ? `It DELETES all data in ${folders.all.join(' and ')}, including older data that was renamed.`
     : `Its data is renamed and kept in ${folders.data.join(' and ')}.`
   const also = recorded === undefined ? '' : ` This also cancels the unfinished operation ${recorded.name}.`
-  const question = `down stops the cluster ${cluster.name} and removes it from ${names}. ${fate}${also}`
+  const v2 = v2Sentence(v2KeysOf(seen))
+  const question = `down stops the cluster ${cluster.name} and removes it from ${names}. ${fate}${also}${v2 === undefined ? '' : ` Also, ${v2}.`}`
   if (await ask.typed(question, cluster.name, '--yes')) return
   throw notConfirmed()
 }
@@ -153,6 +160,7 @@ export async function closeCluster(session: Session, seen: ObservedState, before
   const { cluster } = session
   const store = await openPki(cluster.pki.dir, cluster.name)
   if (store === undefined) return
+  await store.rememberEtcdRevision(highestRevision(before))
   const endsPresent = !areOfEnded(before, store)
   const recorded =
     store.formed === undefined || !endsPresent ? [] : (store.formed.members ?? membersByCertificate(cluster, store))

@@ -1,15 +1,15 @@
 import { refusal, refusalOn, type Problem } from '../../engine/problem.ts'
-import { HostSilent, usageError } from '../../errors.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../observe/member-data.ts'
 import { isHealthy, memberList, memberOfNode } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
-import { checkHostIsOurs } from '../../preflight/data/foreign.ts'
-import { notMounted, unmounted } from '../../preflight/data/missing.ts'
-import { unreachableProblems } from '../../preflight/unreachable.ts'
-import { namesOf } from './members.ts'
+import { quoted } from '../../session/options.ts'
+import { startOver } from '../../session/restore/form.ts'
+import { namesOf } from '../../session/restore/members.ts'
+import type { Restoration } from '../../session/restore/recorded.ts'
+import { checkSameMembers } from '../../session/restore/situation.ts'
 
 /** No flag overrides this check: a second cluster beside a working one would split the writes of the clients. */
 export function checkNoLeader({ service }: Cluster, seen: ObservedState): Problem[] {
@@ -24,6 +24,7 @@ export function checkNoLeader({ service }: Cluster, seen: ObservedState): Proble
       next: [
         'to see what is wrong: etcd-deploy status',
         'to replace a dead member without losing a write: etcd-deploy member replace NODE',
+        'to return to older data: etcd-deploy snapshot restore --replace FILE',
       ],
     })
   // A learner holds no elections, so it never forgets its last leader. After a start, a member becomes ready only with a leader.
@@ -71,16 +72,6 @@ function crashes({ unit, process }: ReachedHost): boolean {
   return unit.active === 'activating' && unit.restarts > 0 && (process?.upS ?? 0) < 10
 }
 
-/** A host that refuses the login is alive, and may have the newest data. */
-export function checkSilent({ nodes }: Cluster, seen: ObservedState): Problem[] {
-  return nodes.flatMap((node) => {
-    const found = seen.hosts.get(node.name)
-    if (found?.kind !== 'unreachable' || found.error instanceof HostSilent) return []
-    const also = [`this host may be alive; if you know that its member is gone, delete ${node.name} from the inventory`]
-    return unreachableProblems(node, seen, { forming: true, also })
-  })
-}
-
 export function checkHostsAreLeft({ nodes }: Cluster, gone: readonly Node[]): Problem[] {
   if (nodes.length > 0) return []
   return refusal({
@@ -91,27 +82,6 @@ export function checkHostsAreLeft({ nodes }: Cluster, gone: readonly Node[]): Pr
       `then restore it: etcd-deploy recover --gone ${namesOf(gone).join(',')} --from FILE`,
     ],
   })
-}
-
-/** The newest data may be on a disk that is only not mounted. */
-export function checkData(cluster: Cluster, seen: ObservedState, clusterId: string): Problem[] {
-  return reachedHosts(seen).flatMap(([name, on]) =>
-    unmounted(clusterOn(cluster, name), on).length > 0
-      ? notMounted(cluster, name, on)
-      : checkHostIsOurs(cluster, name, on, clusterId),
-  )
-}
-
-export function checkGoneNames(named: readonly string[], gone: readonly Node[], { nodes }: Cluster): Problem[] {
-  const names = namesOf(gone)
-  const next =
-    names.length === 0 ? 'no host is missing, so leave out --gone' : `the missing hosts are: ${names.join(',')}`
-  return named
-    .filter((name) => !names.includes(name))
-    .map((name) => {
-      const why = nodes.some((node) => node.name === name) ? 'this host answers' : 'the cluster has no such member'
-      return { error: usageError(`--gone ${name}: ${why}`, next) }
-    })
 }
 
 /** `recover` has stopped the survivors. One that is ready again has found a quorum, and may have newer writes than the chosen data. */
@@ -127,4 +97,24 @@ export function checkStillStopped(seen: ObservedState, survivors: readonly strin
         ],
       }),
     )
+}
+
+/** Members with different data or member lists cannot form a cluster. `cluster`: the whole inventory; `left`: the number of hosts that answer. */
+export function checkSameRecovery(
+  cluster: Cluster,
+  recorded: Pick<Restoration, 'source' | 'members' | 'gone' | 'from'>,
+  { from, hasEnded, left }: { from: string | undefined; hasEnded: boolean; left: number },
+): Problem[] {
+  const { label = '', file = 'FILE' } = recorded.source ?? {}
+  if (left === 0)
+    return refusal({
+      message: 'no host of the inventory answers',
+      next: `if they are lost too, enter new ones, run etcd-deploy down, and then: etcd-deploy snapshot restore ${quoted(file)}`,
+    })
+  if (from !== recorded.from)
+    return refusal({
+      message: `this recovery has begun with the data of ${label}, which cannot be changed any more`,
+      next: ['run the same command without --from', startOver('FILE')],
+    })
+  return hasEnded ? checkSameMembers({ cluster }, recorded, startOver(quoted(file))) : []
 }

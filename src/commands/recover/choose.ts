@@ -11,6 +11,8 @@ export interface Source {
   keys?: number | null
   /** Of the present keys and values. */
   sum?: number | undefined
+  /** The revisions of another cluster cannot be compared with those of this one, so only the user can choose its data. */
+  isOfOtherCluster?: boolean
   /** The reason why only the user can decide about this data. */
   doubt?: string | undefined
 }
@@ -21,7 +23,9 @@ export interface Source {
  */
 export function chooseSource<T extends Source>(sources: readonly T[], from: string | undefined, command: string): T {
   const readable = newestFirst(sources)
-  const chosen = readable.find(({ name }) => name === (from ?? name))
+  const chosen = readable.find(({ name, isOfOtherCluster }) =>
+    from === undefined ? isOfOtherCluster !== true : name === from,
+  )
   if (chosen === undefined) throw noChoice(`the data of ${from ?? 'the survivors'} cannot be read`, sources, command)
   const doubt = from === undefined ? doubtAbout(chosen, sources) : undefined
   if (doubt !== undefined) throw noChoice(doubt, sources, command)

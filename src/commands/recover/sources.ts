@@ -1,23 +1,25 @@
 import { copyFileSync, existsSync, rmSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 
+import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { DeployError, usageError } from '../../errors.ts'
 import { servedRevision, snapshotStatus, type SnapshotStatus } from '../../etcd/snapshot-status.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
+import type { NodeName } from '../../inventory/model.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import { checkSnapshotFits } from '../../preflight/data/snapshot.ts'
+import { backupRemarks, newestGood } from '../../session/backup/choose-backup.ts'
 import { fetchTested } from '../../session/backup/fetch-backup.ts'
 import { readBackups, type BackupJson } from '../../session/backup/read-backups.ts'
+import { checkRestore } from '../../session/restore/checks.ts'
+import { copyDatabase, copyPath } from '../../session/restore/copy-database.ts'
+import { LiveSum } from '../../session/restore/live-sum.ts'
+import { survivorsOf } from '../../session/restore/members.ts'
+import type { DataFile } from '../../session/restore/recorded.ts'
+import { testFile } from '../../session/restore/test-file.ts'
 import type { Session } from '../../session/session.ts'
 import { withLocks } from '../../session/with-locks.ts'
-import { snapshotFolder } from '../../session/snapshot/folder.ts'
 import { unpackedSnapshot } from '../../session/snapshot/unpack.ts'
 import { chooseSource, sourceText, type Source } from './choose.ts'
-import { LiveSum } from './live-sum.ts'
-import { copyDatabase } from './copy-database.ts'
-import { survivorsOf } from './members.ts'
-import type { Recovery } from './recorded.ts'
 import { settleSurvivors } from './survivors.ts'
 
 export interface Search {
@@ -28,7 +30,7 @@ export interface Search {
   command: string
 }
 
-type Found = Source & { backup?: BackupJson; snapshot?: SnapshotStatus }
+export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; snapshot?: SnapshotStatus }
 
 /** Lists the survivors, the newest backup and the source that the user has named. Changes no host. */
 export async function findSources(session: Session, { seen, clusterId, from }: Search): Promise<Found[]> {
@@ -37,14 +39,26 @@ export async function findSources(session: Session, { seen, clusterId, from }: S
     const revision = reached(seen, name)?.etcd?.status?.revision
     return { kind: 'survivor', name, label: name, revision: revision === undefined ? undefined : Number(revision) }
   })
-  // The revisions of another cluster cannot be compared with those of this one.
   const all = cluster.backup === undefined ? [] : await readBackups(session)
-  const [newest] = all.filter((backup) => backup.clusterId === clusterId).toSorted((a, b) => b.revision - a.revision)
+  const own = newestGood(all, clusterId)
+  // Right after a restore, only the previous cluster has backups.
+  const previous = newestGood(all.filter((backup) => backup.clusterId !== clusterId))
   const backups = all
-    .filter((backup) => backup === newest || backup.name === from)
+    .filter((backup) => backup === (own ?? previous) || backup.name === from)
     .map((backup): Found => {
       const { name, revision, keys } = backup
-      return { kind: 'backup', name, label: `backup ${name}`, revision, keys, backup }
+      const isOfOtherCluster = backup.clusterId !== clusterId
+      const label = `backup ${name}${isOfOtherCluster ? ' of an earlier cluster' : ''}`
+      return {
+        kind: 'backup',
+        name,
+        label,
+        revision,
+        keys,
+        isOfOtherCluster,
+        backup,
+        remarks: backupRemarks(backup, all),
+      }
     })
   const found = [...survivors, ...backups]
   if (from === undefined || found.some(({ name }) => name === from)) return found
@@ -56,7 +70,7 @@ export async function findSources(session: Session, { seen, clusterId, from }: S
 }
 
 /** Stops the survivors, compares their data with the other sources, and brings the chosen data to the controller. */
-export async function takeNewest(whole: Session, found: readonly Found[], search: Search): Promise<Recovery['source']> {
+export async function takeNewest(whole: Session, found: readonly Found[], search: Search): Promise<DataFile> {
   const { cluster, emit } = whole
   const { seen, clusterId, from, command } = search
   return withLocks(whole, async (session) => {
@@ -75,8 +89,8 @@ export async function takeNewest(whole: Session, found: readonly Found[], search
     for (const source of sources)
       emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${sourceText(source)}` })
     for (const name of copied) if (name !== chosen.name) rmSync(copyOf(name))
-    const snapshot = chosen.snapshot ?? snapshotStatus(await bringBackup(session, chosen))
-    const problems = await checkSnapshotFits(cluster, snapshot)
+    const snapshot = chosen.snapshot ?? (await readable(session, chosen))
+    const problems = await checkRestore(session, snapshot)
     if (copied.length > 0 && problems.some(({ warning }) => warning !== true))
       emit({
         type: 'warning',
@@ -88,8 +102,17 @@ export async function takeNewest(whole: Session, found: readonly Found[], search
   })
 }
 
-function copyPath(cluster: Cluster, clusterId: string, name: string): string {
-  return join(snapshotFolder(cluster), `${cluster.name}-${clusterId}-${name}.db`)
+/** Tests a file, or fetches and tests a backup. The source keeps the result, so that a backup is fetched only once. */
+export async function readable(session: Session, source: Found): Promise<SnapshotStatus> {
+  const { name, backup, remarks = [], snapshot } = source
+  if (snapshot !== undefined) {
+    await testFile(session, snapshot)
+    return snapshot
+  }
+  if (backup === undefined) throw new Error(`${name} is no backup`)
+  refuse(session, remarks)
+  source.snapshot = snapshotStatus(await fetchTested(session, backup))
+  return source.snapshot
 }
 
 function read(file: string): Pick<Found, 'snapshot' | 'revision' | 'keys' | 'sum'> {
@@ -116,9 +139,4 @@ async function localFile(name: string, unpacked: string): Promise<Found> {
   } finally {
     await remove()
   }
-}
-
-async function bringBackup(session: Session, { name, backup }: Found): Promise<string> {
-  if (backup === undefined) throw new Error(`${name} is no backup`)
-  return fetchTested(session, backup)
 }

@@ -1,8 +1,6 @@
 import type { EtcdChange } from '../../desired/state.ts'
-import { apply } from '../../engine/apply.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
-import { combineErrors, type DeployError } from '../../errors.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
@@ -10,12 +8,13 @@ import { seeHosts } from '../../observe/hosts.ts'
 import { hasWholeMember } from '../../observe/member-data.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { unreachableHosts } from '../../session/hosts-provider.ts'
-import { contextOf, type Session } from '../../session/session.ts'
+import { databaseOf } from '../../session/restore/copy-database.ts'
+import { survivorsOf } from '../../session/restore/members.ts'
+import { applyWave, stopMembers, throwAll } from '../../session/restore/stop-members.ts'
+import type { Session } from '../../session/session.ts'
 import { shellFile } from '../../shell-file.ts'
 import { hostChange } from '../../steps/host-change.ts'
-import { stopAll } from '../../steps/stop.ts'
 import { checkNoLeader } from './checks.ts'
-import { survivorsOf } from './members.ts'
 
 /**
  * Stops all survivors, each with its log applied to its database. Returns the reason for each survivor whose database cannot be trusted.
@@ -42,8 +41,7 @@ export async function settleSurvivors(session: Session, before: ObservedState): 
   for (const name of survivors)
     if (reached(seen, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)
       doubts.set(name, 'it reports the alarm CORRUPT')
-  const stops = stopAll.next({ cluster, formation: { kind: 'bootstrap', token: '' }, members: new Map() }, seen)
-  throwAll(await applyWave(session, stops, starts.length === 0 ? 1 : 2))
+  await stopMembers(session, seen, starts.length === 0 ? 1 : 2)
   return doubts
 }
 
@@ -65,20 +63,6 @@ function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdC
     },
     after: () => ({}),
   })
-}
-
-export function databaseOf(cluster: Cluster, name: NodeName): string {
-  return `${clusterOn(cluster, name).paths.data}/member/snap/db`
-}
-
-async function applyWave(session: Session, wave: EtcdChange[], number: number): Promise<DeployError[]> {
-  if (wave.length === 0) return []
-  for (const { host } of wave) session.changed.add(host)
-  return (await apply({ ...contextOf(session), probes: () => [] }, wave, number)).failures
-}
-
-function throwAll(failures: readonly DeployError[]): void {
-  if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
 }
 
 /** etcd commits its database every 100 ms while it applies entries. */

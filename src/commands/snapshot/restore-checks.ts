@@ -1,11 +1,12 @@
-import { refusal, type Problem } from '../../engine/problem.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
-import { initialCluster } from '../../etcd/urls.ts'
+import { refusal, type Problem } from '../../engine/problem.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { checkHostIsFree } from '../../preflight/foreign-host.ts'
 import { hasMemberData } from '../../observe/member-data.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { SnapshotStatus } from '../../etcd/snapshot-status.ts'
+import { startOver } from '../../session/restore/form.ts'
+import { quoted } from '../../session/options.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
 /** Finds hosts with an etcd that is not managed by etcd-deploy. `down`, which the next check suggests, would not remove it. */
@@ -13,47 +14,36 @@ export function checkHostsAreFree(cluster: Cluster, seen: ObservedState): Proble
   return cluster.nodes.flatMap((node) => checkHostIsFree(cluster, node, seen))
 }
 
-/** Refuses to replace an existing cluster, which must be removed with `down` first. `formed` is true if `pki/` records a cluster. */
-export function checkNoCluster(cluster: Cluster, seen: ObservedState, formed: boolean): Problem[] {
+/** Refuses hosts with a member. `formed` is true if `pki/` knows their cluster: then the command `replacing` can replace it. */
+export function checkNoCluster(cluster: Cluster, seen: ObservedState, formed: boolean, replacing: string): Problem[] {
   const held = reachedHosts(seen).flatMap(([host, on]) =>
     on.formed !== undefined || on.process !== undefined || hasMemberData(clusterOn(cluster, host), on) ? [host] : [],
   )
   if (!formed && held.length === 0) return []
   return refusal({
-    message: 'a cluster already exists, but a snapshot can only be restored into a new one',
+    message: formed
+      ? 'a cluster already exists, and only --replace ends it'
+      : 'a cluster already exists, but pki/ does not record it',
     tried: 'look for members, their data and a record in pki/',
     answered: held.length === 0 ? 'pki/ records that the cluster was created' : `found on ${held.join(', ')}`,
     next: [
-      'if it is still healthy, save its current data: etcd-deploy snapshot save FILE',
-      'remove it with etcd-deploy down (its data is renamed, not deleted), then run the same command again',
+      ...(formed
+        ? [`to replace it, after all checks and a question: ${replacing}`]
+        : ['if you have a copy of pki/, also an old one, put it beside the inventory, and add --replace']),
+      'or remove it with etcd-deploy down (its data is renamed, not deleted), then run the same command again',
     ],
   })
 }
 
-/** The arguments of an unfinished restore. They must stay the same, because members with different data or member lists cannot form a cluster. */
-export function restoreArguments(
-  cluster: Cluster,
-  { sha256 }: Pick<SnapshotStatus, 'sha256'>,
-): OperationRecord['args'] {
-  return { sha256, members: initialCluster(cluster) }
-}
-
-export function checkSameRestore(
-  cluster: Cluster,
+/** Members with different data cannot form a cluster. */
+export function checkSameSnapshot(
   { args, finish }: Pick<OperationRecord, 'args' | 'finish'>,
-  snapshot: Pick<SnapshotStatus, 'file' | 'sha256'>,
+  { file, sha256 }: Pick<SnapshotStatus, 'file' | 'sha256'>,
 ): Problem[] {
-  const now = restoreArguments(cluster, snapshot)
-  const isSame = args['sha256'] === now['sha256']
-  if (isSame && args['members'] === now['members']) return []
+  if (args['sha256'] === sha256) return []
   return refusal({
-    message: isSame
-      ? 'the members or addresses in the inventory have changed since this restore began'
-      : `an unfinished restore uses another snapshot than ${snapshot.file}, and members may already have its data`,
+    message: `an unfinished restore uses another snapshot than ${file}, and members may already have its data`,
     tried: 'compare with the operation record',
-    next: [
-      isSame ? 'revert the inventory, then run the same command again' : `resume it: ${finish}`,
-      'or start over: run etcd-deploy down, then the same command again',
-    ],
+    next: [`resume it: ${finish}`, startOver(quoted(file))],
   })
 }

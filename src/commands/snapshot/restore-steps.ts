@@ -5,6 +5,7 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../observe/member-data.ts'
 import { withFiles, type FileSeen } from '../../observe/state.ts'
 import type { SnapshotWanted, EtcdStep } from '../../desired/state.ts'
+import { kibToRestore, leastRaise } from '../../etcd/restore-amounts.ts'
 import { changeEach } from '../../steps/host-change.ts'
 import { shellFile } from '../../shell-file.ts'
 
@@ -25,9 +26,10 @@ export const restoreData: EtcdStep = {
       const { data, wal = '' } = own.paths
       // A member that was ready may have voted and accepted writes since. Restoring it again would lose them.
       if (node === undefined || hasWholeMember(own, on) || on.files.has(at.wasReady)) return undefined
-      const neededKiB = String(Math.ceil((2 * restores.sizeBytes) / 1024) + spareKiB)
+      const neededKiB = String(kibToRestore(restores.sizeBytes))
+      const raise = String(restores.raise ?? leastRaise)
       const identity = [host, initialCluster(cluster), formation.token, peerUrl(cluster, node)]
-      const options = [`${user}:${group}`, neededKiB, restores.isProven ? '' : 'yes', ...identity]
+      const options = [`${user}:${group}`, neededKiB, restores.isProven ? '' : 'yes', raise, ...identity]
       return {
         what: `restore the snapshot into ${data}`,
         why: 'the new cluster starts with its data',
@@ -56,9 +58,6 @@ export const restoreData: EtcdStep = {
 
 /** `up` ignores directories called `member.…`. restore.sh uses the same name. */
 const folder = 'member.restoring'
-
-/** Space for the first files of the write-ahead log, and a reserve. */
-const spareKiB = 256 * 1024
 
 const directory: Omit<FileSeen, 'owner' | 'group'> = { type: 'directory', mode: 0o700, size: 0, modifiedS: 0 }
 

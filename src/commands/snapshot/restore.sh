@@ -3,7 +3,7 @@
 # write-ahead log first.
 # shellcheck disable=SC2030,SC2031 # rename-data.sh runs in a subshell, so that its variables are gone
 
-data=$1 wal=$2 etcdctl=$3 etcdutl=$4 owner=$5 needed=$6 unproven=$7; shift 7
+data=$1 wal=$2 etcdctl=$3 etcdutl=$4 owner=$5 needed=$6 unproven=$7 raise=$8; shift 8
 folder=$data/member.restoring new_wal=$wal/member.restoring
 clear() { rm -rf -- "$folder"; [ -z "$wal" ] || rm -rf -- "$new_wal"; }
 clear
@@ -19,8 +19,12 @@ tool=$etcdctl; [ ! -x "$etcdutl" ] || tool=$etcdutl
 set -- snapshot restore "$folder/db" "--data-dir=$folder/new" "--name=$1" "--initial-cluster=$2" "--initial-cluster-token=$3" \
   "--initial-advertise-peer-urls=$4"
 [ -z "$unproven" ] || set -- "$@" --skip-hash-check=true
-case $("$tool" snapshot restore --help 2>&1) in *--bump-revision*) set -- "$@" --bump-revision=1000000000 --mark-compacted ;; esac
-ETCDCTL_API=3 "$tool" "$@" >"$folder/log" 2>&1 || { tail -n 20 "$folder/log" >&2; exit 1; }
+case $("$tool" snapshot restore --help 2>&1) in *--bump-revision*) set -- "$@" "--bump-revision=$raise" --mark-compacted ;; esac
+ETCDCTL_API=3 "$tool" "$@" >"$folder/log" 2>&1 || {
+  # After a panic, the log ends with the stack, and the reason is above it.
+  grep -m 1 -E '^(panic|fatal error):' "$folder/log" >&2 || tail -n 20 "$folder/log" >&2
+  exit 1
+}
 chown -R "$owner" "$folder/new"
 if [ -n "$wal" ]; then
   cp -a -- "$folder/new/member/wal" "$new_wal"

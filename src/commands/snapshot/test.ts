@@ -1,47 +1,73 @@
-import { statSync } from 'node:fs'
-import { exitCode, refusedError, usageError, type ExitCode } from '../../errors.ts'
+import { randomBytes } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { refuse } from '../../engine/refuse.ts'
+import { DeployError, exitCode, type ExitCode } from '../../errors.ts'
 import { snapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { seeHosts } from '../../observe/hosts.ts'
-import { isHealthy, isLeader } from '../../observe/members.ts'
-import { reachedHosts } from '../../observe/state.ts'
-import { pathOf, readBackups } from '../../session/backup/read-backups.ts'
-import { testRestore, type Tested } from '../../session/backup/test-restore.ts'
-import { unpackedSnapshot } from '../../session/snapshot/unpack.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { tellV2Keys } from '../../observe/v2-keys.ts'
+import { fetchBackup } from '../../session/backup/fetch-backup.ts'
+import { pathOf } from '../../session/backup/read-backups.ts'
+import { testRestore } from '../../session/backup/test-restore.ts'
 import type { CommonOptions } from '../../session/options.ts'
+import { toExitCode } from '../../session/print-error.ts'
+import { checkRestore } from '../../session/restore/checks.ts'
+import { uploadOf } from '../../session/restore/test-file.ts'
 import { withSession, type Session } from '../../session/session.ts'
+import { snapshotFolder } from '../../session/snapshot/folder.ts'
+import { chooseBackup } from './newest-backup.ts'
+import { withGiven, type Source } from './source.ts'
 
 export interface SnapshotTestOptions extends CommonOptions {
   latest?: true
+  clusterId?: string
+  skipHashCheck?: true
 }
 
-/** Tests whether a snapshot can be restored, without touching the cluster. */
-export function snapshotTest(file: string | undefined, options: SnapshotTestOptions): Promise<ExitCode> {
-  return withSession({ command: 'snapshot test' }, options, async (session) => {
-    if ((file === undefined) === (options.latest !== true))
-      throw usageError('name a snapshot, or add --latest for the newest backup')
-    const packed = file === undefined ? undefined : await unpackedSnapshot(file)
-    try {
-      const tested = packed === undefined ? await newestBackup(session) : await uploaded(session, packed.path)
-      session.emit({ type: 'note', message: await testRestore(session, tested) })
-      return exitCode.done
-    } finally {
-      await packed?.remove()
-    }
-  })
+/** Tests whether a snapshot can be restored, without touching the cluster. It makes the same checks as a restore. */
+export function snapshotTest(word: string | undefined, options: SnapshotTestOptions): Promise<ExitCode> {
+  return toExitCode(options, () =>
+    withGiven(word, options, ({ file, name }) =>
+      withSession({ command: 'snapshot test' }, options, async (session) => {
+        const seen = await seeHosts(session)
+        if (file === undefined) await testBackup(session, seen, { name, clusterId: options.clusterId })
+        else await testGiven(session, file)
+        tellV2Keys(session, seen)
+        return exitCode.done
+      }),
+    ),
+  )
 }
 
-async function newestBackup(session: Session): Promise<Tested> {
-  const [newest] = await readBackups(session)
-  if (newest === undefined)
-    throw refusedError({ message: 'no host has a backup', next: 'save one: etcd-deploy backup now' })
-  return { host: newest.host, path: pathOf(session.cluster, newest) }
+async function testGiven(session: Session, { from, snapshot }: Source): Promise<void> {
+  refuse(session, await checkRestore(session, { ...snapshot, file: from }, 'test'))
+  session.emit({ type: 'note', message: await testRestore(session, await uploadOf(session, snapshot)) })
 }
 
-/** On the host of a follower, which has less to do than the leader. */
-async function uploaded(session: Session, file: string): Promise<Tested> {
-  const { file: path, sha256 } = snapshotToRestore(file, {})
-  const hosts = reachedHosts(await seeHosts(session))
-  const [host] = hosts.find(([, on]) => isHealthy(on) && !isLeader(on)) ?? hosts[0] ?? []
-  if (host === undefined) throw refusedError({ message: 'no host can be reached' })
-  return { host, upload: { kind: 'file', path, size: statSync(path).size, sha256 } }
+/** The controller reads the release and the authentication from a copy, which is deleted afterwards. */
+async function testBackup(
+  session: Session,
+  seen: ObservedState,
+  choice: { name: string | undefined; clusterId: string | undefined },
+): Promise<void> {
+  const { cluster, emit } = session
+  const presentId = reachedHosts(seen).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
+  const backup = await chooseBackup(session, { ...choice, presentId })
+  const { name, host, suspect } = backup
+  const local = join(snapshotFolder(cluster), `${name}.test-${randomBytes(4).toString('hex')}.db`)
+  try {
+    const snapshot = snapshotToRestore(await fetchBackup(session, backup, local), {})
+    refuse(session, await checkRestore(session, { ...snapshot, file: name }, 'test'))
+    emit({ type: 'note', message: await testRestore(session, { host, path: pathOf(cluster, backup), local }) })
+  } finally {
+    rmSync(local, { force: true })
+  }
+  if (suspect !== null)
+    throw new DeployError({
+      host,
+      message: `${name} can be restored, but may have damaged data: ${suspect}`,
+      next: 'use another backup: etcd-deploy backup list',
+    })
 }

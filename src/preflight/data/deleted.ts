@@ -47,11 +47,8 @@ function waysOn(cluster: Cluster, hosts: readonly NodeName[], seen: ObservedStat
       `then rebuild ${hosts.length === 1 ? 'the member' : 'the members, one after the other'}, while the cluster serves:`,
       ...hosts.map((host) => `  etcd-deploy member replace ${host}`),
     ]
-  // `down --purge` would remove such members too, but would also delete the data that others still have.
   return [
     'then start a new cluster from that snapshot, which loses later writes, so stop the clients first:',
-    `  etcd-deploy exec --sudo --on ${hosts.join(',')} -- systemctl stop ${cluster.service.name}`,
-    '  etcd-deploy down',
-    '  etcd-deploy snapshot restore FILE',
+    '  etcd-deploy snapshot restore --replace FILE',
   ]
 }

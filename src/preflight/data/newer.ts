@@ -30,7 +30,7 @@ export function checkNewerData(cluster: Cluster, node: Node, seen: ObservedState
     next: [
       // A running etcd locks this file, and the tool would wait for it forever.
       `compare the revisions (each may have writes that the other lacks): ${names} has ${revision ?? 'the one that etcd-deploy status shows'}; on ${node.name}: ${isStopped} && ${tool} snapshot status ${data}/member/snap/db -w table`,
-      `to keep the data of ${node.name}: copy ${data}/member/snap/db from there, then etcd-deploy down and etcd-deploy snapshot restore db --skip-hash-check`,
+      `to keep the data of ${node.name}: copy ${data}/member/snap/db from there, then etcd-deploy snapshot restore --replace db --skip-hash-check`,
       `to keep the data of ${names}: on ${node.name}, ${isStopped} && mv ${data}/member ${data}/member.old; then etcd-deploy member add ${node.name}`,
     ],
   })

@@ -2,12 +2,17 @@ import { refusal, type Problem } from '../../engine/problem.ts'
 import type { SnapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { compareVersions, minorSeries } from '../../etcd/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'
-import { firstProblems } from '../first-problems.ts'
 import { mebibytes, quotaBelow } from '../quota.ts'
 
+/** The facts that the checks need. `recover` knows only some of them before it stops the survivors. */
+export type SnapshotFacts = Pick<
+  SnapshotToRestore,
+  'file' | 'sizeBytes' | 'totalSizeBytes' | 'clusterVersion' | 'authEnabled'
+>
+
 /** Reasons why the cluster of this inventory could not serve the data of a snapshot. */
-export function checkSnapshotFits(cluster: Cluster, snapshot: SnapshotToRestore): Promise<Problem[]> {
-  return firstProblems([checkSnapshotVersion, checkAuth, checkQuota].map((check) => () => check(cluster, snapshot)))
+export function checkSnapshotFits(cluster: Cluster, snapshot: SnapshotFacts): Problem[] {
+  return [checkSnapshotVersion, checkAuth, checkQuota].flatMap((check) => check(cluster, snapshot))
 }
 
 /** Refuses data of a newer minor version, because etcd would not start with it. */
@@ -42,10 +47,9 @@ export function checkAuth(
 }
 
 /** Refuses data that is larger than the quota, because etcd would start but reject all writes. */
-export function checkQuota(
-  cluster: Cluster,
-  { file, sizeBytes }: Pick<SnapshotToRestore, 'file' | 'sizeBytes'>,
-): Problem[] {
+export function checkQuota(cluster: Cluster, { file, ...sizes }: SnapshotFacts): Problem[] {
+  // The copy of a member's own file ends with unused space, which etcd does not count.
+  const sizeBytes = sizes.totalSizeBytes ?? sizes.sizeBytes
   const short = quotaBelow(cluster, sizeBytes)
   if (short === undefined) return []
   return refusal({

@@ -11,13 +11,14 @@ const operations = {
   'member add': async () => (await import('../../commands/member/recorded.ts')).recordedAddition,
   'member remove': async () => (await import('../../commands/member/recorded.ts')).recordedRemoval,
   'member replace': async () => (await import('../../commands/member/recorded.ts')).recordedReplacement,
-  recover: async () => (await import('../../commands/recover/recorded.ts')).recordedRecovery,
+  recover: async () => (await import('../restore/recorded.ts')).recordedRestoration,
   'rotate-certs --ca': async () => (await import('../../commands/rotate-certs/recorded.ts')).recordedRotation,
+  'snapshot restore --replace': async () => (await import('../restore/recorded.ts')).recordedRestoration,
   'tls enable': async () => (await import('../../commands/tls-enable/recorded.ts')).recordedTlsEnable,
   upgrade: async () => (await import('../../commands/upgrade/recorded.ts')).recordedUpgrade,
 }
 
-/** `snapshot restore` is not in the list, as other commands neither run its stages nor cancel it. */
+/** The plain `snapshot restore` is not in the list, as other commands neither run its stages nor cancel it. */
 export type OperationName = keyof typeof operations | 'snapshot restore'
 
 const recorded: Partial<Record<string, () => Promise<RecordedOperation>>> = operations

@@ -90,6 +90,26 @@ export const runningOperations: readonly Operation[] = [
     },
   },
   {
+    command: 'snapshot restore',
+    variant: 'over a running cluster',
+    clients: 'none',
+    long: true,
+    async begin({ site }) {
+      const file = join(site.folder, 'restored.db')
+      rmSync(file, { force: true })
+      await hostOutput('node1', 'etcdctl put restored yes')
+      await expectDone(site.run(['snapshot save', file]))
+      await hostOutput('node1', 'etcdctl del restored')
+      return {
+        args: ['--replace', file, '--yes'],
+        async end() {
+          for (const host of hosts)
+            expect(await hostOutput(host, 'etcdctl get restored --print-value-only'), host).toBe('yes\n')
+        },
+      }
+    },
+  },
+  {
     command: 'run',
     clients: 'served',
     async begin() {

@@ -83,3 +83,10 @@ test('if the quorum is lost with two hosts, the commands lead to a new cluster w
   }
   expect(waysWithout(of, 'node3', state)).toEqual([expect.stringMatching(/etcd-deploy recover --gone node2,node3$/)])
 })
+
+test('a learner does not count among the members that are left', () => {
+  const left = (name: string, isLearner: boolean) =>
+    host(of, name, { etcd: etcd(of, name, { healthy: false, members: undefined }, { isLearner }) })
+  const hosts = new Map(Object.entries({ node1: left('node1', false), node2: left('node2', true), node3: away }))
+  expect(waysWithout(of, 'node3', { hosts })).toEqual([expect.stringMatching(/etcd-deploy recover --gone node3$/)])
+})

@@ -185,11 +185,7 @@ describe('members that run on deleted data', () => {
   test('without the quorum to rebuild a member, no suggested command deletes the data of another member', () => {
     const seen = deleted(['node3'])
     const [refused] = refusals(of, { hosts: new Map(seen.hosts).set('node1', away) })
-    expect(refused?.next.split('\n').slice(-3)).toEqual([
-      '  etcd-deploy exec --sudo --on node3 -- systemctl stop etcd',
-      '  etcd-deploy down',
-      '  etcd-deploy snapshot restore FILE',
-    ])
+    expect(refused?.next.split('\n').at(-1)).toBe('  etcd-deploy snapshot restore --replace FILE')
   })
 
   test('do not prevent that another member is rebuilt', () => {

@@ -1,20 +1,19 @@
 import { expect, test } from 'vitest'
 import {
-  checkGoneNames,
   checkNoLeader,
   checkQuorumIsLost,
-  checkSilent,
+  checkSameRecovery,
   checkStillStopped,
 } from '../../../../src/commands/recover/checks.ts'
-import { remainderOf } from '../../../../src/commands/recover/command.ts'
-import { checkSameRecovery } from '../../../../src/commands/recover/form.ts'
-import { missingMembers, namesOf, oldMembers } from '../../../../src/commands/recover/members.ts'
-import { isUntouched } from '../../../../src/commands/recover/recorded.ts'
 import type { Problem } from '../../../../src/engine/problem.ts'
 import { DeployError } from '../../../../src/errors.ts'
 import type { FileSeen, HostSeen, ObservedState, ReachedHost } from '../../../../src/observe/state.ts'
 import { checkClusterId } from '../../../../src/preflight/data/other-cluster.ts'
 import { beginOperation } from '../../../../src/session/operation/record.ts'
+import { checkGoneNames, checkSilent } from '../../../../src/session/restore/gone.ts'
+import { missingMembers, namesOf, oldMembers } from '../../../../src/session/restore/members.ts'
+import { remainderOf } from '../../../../src/session/restore/old-cluster.ts'
+import { isUntouched } from '../../../../src/session/restore/recorded.ts'
 import { away, cluster, etcd, host, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
@@ -107,7 +106,7 @@ test.each<[string | undefined, boolean, string]>([
 ])('a resumed run with other members: --from %s, old cluster ended: %s', (from, hasEnded, result) => {
   const source = { label: 'node1', file: '/a.db', sha256: '', revision: 2 }
   const recorded = { clusterId: 'cc', gone: [], survivors: [], members: 'others', source }
-  expect(text(checkSameRecovery(of, recorded, { from, hasEnded }))).toContain(result)
+  expect(text(checkSameRecovery(of, recorded, { from, hasEnded, left: 3 }))).toContain(result)
 })
 
 test('only a CA rotation continues after a recovery', () => {
@@ -118,4 +117,8 @@ test('only a CA rotation continues after a recovery', () => {
     'nothing',
     rotation,
   ])
+})
+
+test.each(['recover', 'snapshot restore', 'snapshot restore --replace'])('no restore ends an unfinished %s', (name) => {
+  expect(remainderOf(beginOperation({ name, args: {}, finish: '' }))).toBe('in the way')
 })

@@ -3,9 +3,11 @@ import playbook from '../../../../playbooks/up.ts'
 import { allWaves } from '../../../../src/engine/plan.ts'
 import { hasMemberData } from '../../../../src/observe/member-data.ts'
 import { isHealthy } from '../../../../src/observe/members.ts'
-import { checkSameRestore, checkNoCluster, restoreArguments } from '../../../../src/commands/snapshot/restore-checks.ts'
-import { checkAuth, checkSnapshotVersion } from '../../../../src/preflight/data/snapshot.ts'
+import { checkNoCluster, checkSameSnapshot } from '../../../../src/commands/snapshot/restore-checks.ts'
+import { checkAuth, checkQuota, checkSnapshotVersion } from '../../../../src/preflight/data/snapshot.ts'
 import { reached, type ObservedState } from '../../../../src/observe/state.ts'
+import { initialCluster } from '../../../../src/etcd/urls.ts'
+import { checkSameMembers } from '../../../../src/session/restore/situation.ts'
 import { cluster, host, stopped, unit } from '../../observe/samples.ts'
 import { wanted } from '../../desired/samples.ts'
 import { errorsOf } from '../../errors-of.ts'
@@ -42,13 +44,13 @@ test('a member of an existing cluster gets no data from a snapshot, even if its 
 })
 
 test('a restore is refused if a cluster runs or pki/ records one', () => {
-  expect(errorsOf(checkNoCluster(of, blank, false))[0]).toBeUndefined()
-  expect(errorsOf(checkNoCluster(of, blank, true))[0]).toMatchObject({
+  expect(errorsOf(checkNoCluster(of, blank, false, ''))[0]).toBeUndefined()
+  expect(errorsOf(checkNoCluster(of, blank, true, ''))[0]).toMatchObject({
     exitCode: 3,
     answered: 'pki/ records that the cluster was created',
   })
   const one = { hosts: new Map([...blank.hosts, ['node2', host(of, 'node2')] as const]) }
-  expect(errorsOf(checkNoCluster(of, one, false))[0]).toMatchObject({ exitCode: 3, answered: 'found on node2' })
+  expect(errorsOf(checkNoCluster(of, one, false, ''))[0]).toMatchObject({ exitCode: 3, answered: 'found on node2' })
 })
 
 test.each([
@@ -72,19 +74,26 @@ test("a restore with etcd's authentication needs client certificates", () => {
 })
 
 test('an unfinished restore resumes only with the same snapshot and members', () => {
-  const args = restoreArguments(of, restores)
+  const args = { sha256: restores.sha256, members: initialCluster(of), gone: [] }
   const finish = 'etcd-deploy snapshot restore /backup.db'
-  expect(errorsOf(checkSameRestore(of, { args, finish }, restores))[0]).toBeUndefined()
+  expect(errorsOf(checkSameSnapshot({ args, finish }, restores))[0]).toBeUndefined()
   const other = { ...restores, sha256: 'cd'.repeat(32) }
-  expect(errorsOf(checkSameRestore(of, { args, finish }, other))[0]).toMatchObject({
+  expect(errorsOf(checkSameSnapshot({ args, finish }, other))[0]).toMatchObject({
     exitCode: 3,
     message: expect.stringContaining('another snapshot'),
   })
   const moved = cluster({
     nodes: { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' }, node3: { address: '10.0.0.9' } },
   })
-  expect(errorsOf(checkSameRestore(moved, { args, finish }, restores))[0]).toMatchObject({
+  expect(errorsOf(checkSameMembers({ cluster: moved }, args, ''))[0]).toMatchObject({
     exitCode: 3,
     message: expect.stringContaining('the members or addresses in the inventory have changed'),
   })
+})
+
+test('the unused end of a copied database does not count for the quota', () => {
+  const small = cluster({ settings: { 'quota-backend-bytes': '16MiB' } })
+  const copy = { file: '/db', sizeBytes: 17 * 2 ** 20 }
+  expect(checkQuota(small, { ...copy, totalSizeBytes: 2 ** 20 })).toEqual([])
+  expect(errorsOf(checkQuota(small, copy))[0]).toMatchObject({ exitCode: 3 })
 })

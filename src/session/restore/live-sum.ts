@@ -16,10 +16,29 @@ export class LiveSum {
     else this.#sums.set(name, sum)
   }
 
+  /** The checksum of each key. Undefined if the keys do not fit into memory. */
+  get sums(): ReadonlyMap<string, number> | undefined {
+    return this.#sums
+  }
+
   /** Undefined if the keys do not fit into memory. */
   get sum(): number | undefined {
     return this.#sums && [...this.#sums.values()].reduce((all, each) => (all + each) >>> 0, 0)
   }
+}
+
+/** How the keys change if the data of `present` is replaced with that of `restored`. Undefined if the keys do not fit into memory. */
+export function keyChanges(
+  { sums: present }: LiveSum,
+  { sums: restored }: LiveSum,
+): { lost: number; reverted: number; returning: number } | undefined {
+  if (present === undefined || restored === undefined) return undefined
+  let [lost, reverted] = [0, 0]
+  for (const [key, sum] of present) {
+    if (!restored.has(key)) lost++
+    else if (restored.get(key) !== sum) reverted++
+  }
+  return { lost, reverted, returning: restored.size - (present.size - lost) }
 }
 
 const mostKeys = 2_000_000

@@ -1,14 +1,16 @@
 import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 
 import { hostOf } from '../../engine/observe.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
 import { task } from '../../engine/task.ts'
 import { DeployError } from '../../errors.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import type { Session } from '../../session/session.ts'
-import { createSnapshotFile } from '../../session/snapshot/local-file.ts'
-import { databaseOf } from './survivors.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import type { Session } from '../session.ts'
+import { createSnapshotFile } from '../snapshot/local-file.ts'
+import { snapshotFolder } from '../snapshot/folder.ts'
 
 /** Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an earlier copy. */
 export async function copyDatabase(
@@ -48,6 +50,14 @@ export async function copyDatabase(
   } finally {
     local.discard()
   }
+}
+
+export function databaseOf(cluster: Cluster, name: NodeName): string {
+  return `${clusterOn(cluster, name).paths.data}/member/snap/db`
+}
+
+export function copyPath(cluster: Cluster, clusterId: string, name: string): string {
+  return join(snapshotFolder(cluster), `${cluster.name}-${clusterId}-${name}.db`)
 }
 
 /** etcd takes the same lock, so no member can change the file meanwhile. A missing file gives an empty copy, which counts as damaged. */

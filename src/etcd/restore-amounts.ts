@@ -1,0 +1,7 @@
+/** A restored cluster starts this far above every known revision, as clients may have seen later ones. */
+export const leastRaise = 1_000_000_000
+
+/** A host holds the snapshot and the restored database at once, and needs space for the first files of the write-ahead log. */
+export function kibToRestore(sizeBytes: number): number {
+  return Math.ceil((2 * sizeBytes) / 1024) + 256 * 1024
+}

@@ -1,0 +1,121 @@
+import { hostOf } from '../../engine/observe.ts'
+import { refusalOn, type Problem } from '../../engine/problem.ts'
+import { HostSilent, refusedError, usageError } from '../../errors.ts'
+import { clientUrls } from '../../etcd/urls.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { nodeEntry } from '../../inventory/source/node-entry.ts'
+import { askCluster } from '../../observe/ask-cluster.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import { firstProblems } from '../../preflight/first-problems.ts'
+import { unreachableProblems } from '../../preflight/unreachable.ts'
+import { confirmedOr } from '../confirm.ts'
+import { seeEnded } from '../forget-ended.ts'
+import type { Session } from '../session.ts'
+import { isAmong, namesOf } from './members.ts'
+import type { Situation } from './situation.ts'
+
+/** The hosts that the user has confirmed with `--gone`. */
+export function namedGone({ gone = '' }: { gone?: string }): string[] {
+  return gone
+    .split(',')
+    .map((name) => name.trim())
+    .filter((name) => name !== '')
+}
+
+/** Reasons not to continue without the hosts that cannot be read. `all`: the state of the whole inventory. */
+export function checkGone(
+  whole: Session,
+  all: ObservedState,
+  now: Situation,
+  named: readonly string[],
+): Promise<Problem[]> {
+  const nodes = whole.cluster.nodes.filter((node) => now.settled === undefined || isAmong(now.missing, node))
+  return firstProblems([
+    () => checkSilent({ ...whole.cluster, nodes }, all),
+    () => checkGoneNames(named, now.gone, now.session.cluster),
+    () => checkReallyGone(now),
+  ])
+}
+
+/** A host that refuses the login is alive, and may have the newest data. */
+export function checkSilent({ nodes }: Cluster, seen: ObservedState): Problem[] {
+  return nodes.flatMap((node) => {
+    const found = seen.hosts.get(node.name)
+    if (found?.kind !== 'unreachable' || found.error instanceof HostSilent) return []
+    const also = [`this host may be alive; if you know that its member is gone, delete ${node.name} from the inventory`]
+    return unreachableProblems(node, seen, { forming: true, also })
+  })
+}
+
+export function checkGoneNames(named: readonly string[], gone: readonly Node[], { nodes }: Cluster): Problem[] {
+  const names = namesOf(gone)
+  const next =
+    names.length === 0 ? 'no host is missing, so leave out --gone' : `the missing hosts are: ${names.join(',')}`
+  return named
+    .filter((name) => !names.includes(name))
+    .map((name) => {
+      const why = nodes.some((node) => node.name === name) ? 'this host answers' : 'the cluster has no such member'
+      return { error: usageError(`--gone ${name}: ${why}`, next) }
+    })
+}
+
+/** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
+async function checkReallyGone(now: Situation): Promise<Problem[]> {
+  const { session, survivors, clusterId, hasEnded } = now
+  // A member that an earlier run has given up must not keep the new cluster from being completed.
+  const gone = now.settled === undefined ? now.gone : now.missing
+  const { cluster, connections, signal } = session
+  const node = cluster.nodes.find(({ name }) => survivors.includes(name))
+  const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
+  const [states, asked] = await Promise.all([
+    seeEnded(session, gone),
+    node && others.length > 0
+      ? askCluster(cluster, { node, host: hostOf(connections, node.name), others }, signal)
+      : undefined,
+  ])
+  return gone.flatMap((member) => {
+    const { name, peer } = member
+    if (states.get(member) === 'runs')
+      return refusalOn(name, {
+        message: `this member is not gone: its host ${peer.address} answers, and may have the newest data`,
+        next: `it belongs in nodes of the inventory: ${nodeEntry(name, member)}`,
+      })
+    const url = clientUrls(cluster, member).find((each) => {
+      const answered = asked?.others.get(each)?.status?.clusterId
+      return answered !== undefined && (hasEnded || answered === clusterId)
+    })
+    if (url === undefined) return []
+    return refusalOn(name, {
+      message: `this member is not gone: it answers clients at ${url}`,
+      tried: `ask it from ${asked?.through}`,
+      next: 'repair the network to this host, or switch the host off',
+    })
+  })
+}
+
+/** `--yes` does not answer this question: no program can know what happens beyond a broken network. */
+export async function confirmGone(
+  { session: { ask }, missing }: Situation,
+  named: readonly string[],
+  finish: string,
+): Promise<void> {
+  const unconfirmed = missing.filter(({ name }) => !named.includes(name))
+  if (unconfirmed.length === 0) return
+  const hosts = unconfirmed.map(({ name, peer }) => `${name} (${peer.address})`).join(', ')
+  const danger = `${hosts} cannot be reached, but may still serve clients beyond a broken network`
+  await confirmedOr(
+    ask,
+    {
+      question: `${danger}. Have you made sure that each is dead or switched off?`,
+      flag: `--gone ${namesOf(unconfirmed).join(',')}`,
+    },
+    refusedError({
+      message: danger,
+      next: [
+        'if they can be repaired, do that instead: then no write is lost',
+        'otherwise make sure that they are dead or switched off, for example in the console of your provider',
+        `then: ${finish}`,
+      ],
+    }),
+  )
+}

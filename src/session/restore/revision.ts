@@ -1,0 +1,28 @@
+import { leastRaise } from '../../etcd/restore-amounts.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { readBackups } from '../backup/read-backups.ts'
+import type { Situation } from './situation.ts'
+
+/** Returns by how much a restore must raise this revision. A watch from a revision that the cluster has not reached gets no event and no error. */
+export async function raiseFor({ session, seen, store }: Situation, revision: number): Promise<number> {
+  // The backups are one source among several, and must not keep the cluster from coming back.
+  const backups = session.cluster.backup === undefined ? [] : await readBackups(session).catch(() => [])
+  return raiseAbove(revision, store, [highestRevision(seen), ...backups.map((backup) => backup.revision)])
+}
+
+export function raiseAbove(
+  revision: number,
+  store: Pick<PkiStore, 'closed' | 'formed' | 'etcdRevision'> | undefined,
+  known: readonly number[],
+): number {
+  // Older releases have recorded no revisions. Each cluster but the first may come from a restore.
+  const restores = (store?.closed.length ?? 0) + (store?.formed === undefined ? 0 : 1) - 1
+  const all = [revision, store?.etcdRevision ?? 0, restores * leastRaise, ...known.filter(Number.isSafeInteger)]
+  return Math.max(...all) - revision + leastRaise
+}
+
+/** Returns 0 if no member answers. */
+export function highestRevision(seen: ObservedState): number {
+  return Math.max(0, ...reachedHosts(seen).map(([, { etcd }]) => Number(etcd?.status?.revision ?? 0)))
+}

@@ -1,0 +1,78 @@
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { expect, onTestFinished } from 'vitest'
+import type { Run } from '../../instruments/run-cli.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { startEtcdDeploy } from '../kill/started.ts'
+import { footprints } from './footprint.ts'
+import { ownEtcdctl } from './lost-hosts.ts'
+import { eventText, problemText } from './run-events.ts'
+import type { Site } from './site.ts'
+
+export async function expectEnd(running: Promise<Run>, code: number, text: RegExp): Promise<Run> {
+  const run = await running
+  expect(run.code, eventText(run)).toBe(code)
+  expect(eventText(run)).toMatch(text)
+  return run
+}
+
+/** Expects that the command fails, and that it has changed none of the hosts. */
+export async function expectRefused(
+  hosts: readonly NodeName[],
+  command: () => Promise<Run>,
+  code: number,
+  text: RegExp,
+): Promise<Run> {
+  const before = await statesOf(hosts)
+  const run = await expectEnd(command(), code, text)
+  expect(await statesOf(hosts)).toEqual(before)
+  return run
+}
+
+/** Leaves out the time of the directory in which a snapshot is prepared. */
+export async function statesOf(hosts: readonly NodeName[]): Promise<string[]> {
+  return (await footprints(hosts)).map((text) => text.replace(/^\/var\/lib\/etcd-deploy\/etcd .*$/m, ''))
+}
+
+/** Returns the words of the first command in the advice that matches, without the inventory, which `site.run` adds. */
+export function advised(run: Run, pattern: RegExp): string[] {
+  const commands = [...problemText(run).matchAll(/etcd-deploy (.*)$/gm)].map(([, words = '']) => words)
+  const command = commands.find((each) => pattern.test(each))
+  if (command === undefined) throw new Error(`no advice matches ${pattern}:\n${problemText(run)}`)
+  const [name = '', second = '', ...rest] = command.replace(/ -i \S+/, '').split(' ')
+  return name === 'snapshot' ? [`${name} ${second}`, ...rest] : [name, second, ...rest]
+}
+
+/** Kills the command as soon as one host has finished this change. */
+export async function killAfter(site: Site, words: string[], change: string): Promise<void> {
+  const controller = startEtcdDeploy([...words, '-i', site.file, '--json'], site.env)
+  await controller.printed(new RegExp(`"type":"change-end".*${change}`))
+  controller.signal('SIGKILL')
+  await controller.ended
+}
+
+/** Writes 120 keys, one of them with a lease, after a deletion and a compaction. */
+export async function putKeys(host: NodeName): Promise<void> {
+  await hostOutput(
+    host,
+    `set -e
+     etcdctl put old 1; etcdctl del old; etcdctl compact --physical 3
+     etcdctl put kept/leased yes --lease="$(etcdctl lease grant 3600 | cut -d' ' -f2)"
+     { echo; for i in $(seq 100); do echo "put app/$i v"; done; for i in $(seq 19); do echo "put kept/$i v"; done; echo; echo; } | etcdctl txn`,
+  )
+}
+
+/** The revision and the number of keys, according to the host's own member. */
+export async function dataOn(host: NodeName): Promise<{ revision: number; keys: number }> {
+  const answer = await hostOutput(host, `${ownEtcdctl} get '' --prefix --keys-only --limit 1 -w json`)
+  const { header, count = 0 } = JSON.parse(answer) as { header: { revision: number }; count?: number }
+  return { revision: header.revision, keys: count }
+}
+
+/** Starts a mirror of releases that has no file, and returns its URL. */
+export async function emptyMirror(): Promise<string> {
+  const server = createServer((_, response) => response.writeHead(404).end())
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
