@@ -169,6 +169,7 @@ describe.runIf(isIncluded('checks come first'))('no host changes with TLS', { ti
         'an unknown key of a client machine',
       ],
     ],
+    ['upgrade 3.6.17 --yes --allow-downtime', ['no binaries']],
     ['exec --rolling --allow-downtime -- true', [records, 'no terminal for the downtime']],
   ])
 

@@ -33,6 +33,7 @@ import { runOperation, type Found, type OperationOptions, type Plan } from '../.
 import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
 import { movesOf, wishesOf, type AddressArguments } from './arguments.ts'
+import { checkKnownHosts } from '../../session/known-hosts-after-move.ts'
 import { checkRecovery, confirmRecovery } from './recovery-checks.ts'
 import { refuseEarlyFor, refuseUnissuable } from './preflight.ts'
 import { changeBackLine } from './recorded.ts'
@@ -165,6 +166,7 @@ function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found
       const impossible = checkMoves(cluster, moves, seen)
       if (impossible.length > 0 || !isNew) return impossible
       await refuseUnsayable(cluster, moves)
+      refuse(session, await checkKnownHosts(cluster, moves))
       await refuseUnissuable(members, moves, seen)
       if (recovers) return checkRecovery(members, moves)
       await refuseEarlyFor(members, moves)

@@ -1,5 +1,5 @@
 import type { Renewal } from '../../desired/renewal.ts'
-import type { EtcdStage } from '../../desired/state.ts'
+import type { EtcdStage, EtcdStep } from '../../desired/state.ts'
 import { AnotherRun } from '../../engine/locks.ts'
 import { DeployError, exitCode, usageError, type ExitCode } from '../../errors.ts'
 import { areAllHealthy } from '../../observe/all-healthy.ts'
@@ -24,6 +24,7 @@ import { pkiPassphrase } from '../../session/secrets.ts'
 import type { Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
 import { certificates } from '../../steps/certificates.ts'
+import { start } from '../../steps/start.ts'
 import type { RotateOptions } from './command.ts'
 import { isAnyExpiring } from './expiring.ts'
 
@@ -33,8 +34,9 @@ export async function renew(session: Session, options: RotateOptions): Promise<E
   const isNightly = options.ifExpiring !== undefined
   const { default: playbook } = await import('../../../playbooks/rotate-certs.ts')
   if (!isNightly) await refuseDeliveriesEarly(session, options)
+  const stages = isNightly ? leavingStopped(playbook.stages) : playbook.stages
   try {
-    await renewWith(session, options, playbook.stages, { renewal, ...(!isNightly && { isCertain: true }) })
+    await renewWith(session, options, stages, { renewal, ...(!isNightly && { isCertain: true }) })
   } catch (error) {
     if (!isUnfinished(error) && !(error instanceof AnotherRun)) throw error
     if (!isNightly && error instanceof DeployError && isUnfinished(error))
@@ -43,6 +45,19 @@ export async function renew(session: Session, options: RotateOptions): Promise<E
     await renewBeside(session, options, renewal, error)
   }
   return exitCode.done
+}
+
+/** The nightly job must not start a member that the user has stopped, nor wait for others that lack their quorum without it. */
+function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
+  const isAnyStopped = (seen: ObservedState): boolean =>
+    reachedHosts(seen).some(([, on]) => on.unit.active === 'inactive')
+  const unlessStopped: EtcdStep = { ...start, next: (want, seen) => (isAnyStopped(seen) ? [] : start.next(want, seen)) }
+  return stages.map(({ name, steps }) =>
+    stage(
+      name,
+      steps.map((step) => (step.name === start.name ? unlessStopped : step)),
+    ),
+  )
 }
 
 /** `refusal` is the answer of the usual run. It stands only if a certificate is due and cannot be renewed now. */

@@ -49,7 +49,16 @@ export async function hostKeyCheck(
         case 'unknown':
           if (confirm === undefined || !(await confirm(host, fingerprint(key), keyType(key) ?? '')))
             throw refusal({ kind: 'unknown' }, { node, host, port, name: here.name, key, files })
-          if (file !== undefined) await remember(file, line)
+          if (file !== undefined)
+            await remember(file, line).catch((cause: unknown) => {
+              throw refusedError({
+                host: node,
+                message: `the key of ${host} cannot be saved in ${file}`,
+                answered: cause instanceof Error ? cause.message : String(cause),
+                next: 'make the file writable, or set another one in the inventory: ssh.knownHosts',
+                cause,
+              })
+            })
           return
         default:
           throw refusal(verdict, { node, host, port, name: here.name, key, files })

@@ -70,6 +70,14 @@ describe.runIf(isIncluded('nightly jobs'))('deliveries and a CA rotation', { tim
     expect(await status()).toMatchObject({ exitCode: 0, clientCertificates: [{ due: false }] })
   })
 
+  test('the nightly job starts no member that the user has stopped', async () => {
+    await expectDone(site.run(['stop', '--yes']))
+    expect(await nightly()).toMatchObject(silence)
+    await expectDone(nightly(400))
+    expect(await hostOutput('node1', 'systemctl is-active etcd || :')).toBe('inactive\n')
+    await expectDone(site.run('start'))
+  })
+
   test('the nightly job is silent at a pause, and renews what is due', async () => {
     expect(summaryOf(await rotate()).pausedAfter).toBe('members trust the old and the new CA')
     expect(await nightly()).toMatchObject(silence)

@@ -1,4 +1,4 @@
-import { chmod, mkdtemp, readFile, stat, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, mkdtemp, readFile, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, it } from 'vitest'
@@ -126,4 +126,12 @@ describe('an unknown key', () => {
     await expect(checking.verify(keyBytes(ed25519))).rejects.toMatchObject({ exitCode: 3 })
     expect(await readFile(file, 'utf8')).toBe('')
   })
+})
+
+it('refuses an accepted key that cannot be saved, and names the file', async () => {
+  const place = { host: '10.0.0.1', port: 22, knownHosts: [file] }
+  const checked = await hostKeyCheck('node1', place, () => Promise.resolve(true))
+  await mkdir(file)
+  const refusal = { exitCode: 3, message: expect.stringContaining(`cannot be saved in ${file}`) }
+  await expect(checked.verify(keyBytes(ed25519))).rejects.toMatchObject(refusal)
 })
