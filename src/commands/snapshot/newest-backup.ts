@@ -1,7 +1,6 @@
 import { refuse } from '../../engine/refuse.ts'
 import { refusedError, usageError } from '../../errors.ts'
 import { backupRemarks, newestGood } from '../../session/backup/choose-backup.ts'
-import { fetchTested } from '../../session/backup/fetch-backup.ts'
 import { readBackups, type BackupJson } from '../../session/backup/read-backups.ts'
 import { unreachable } from '../../session/connect.ts'
 import type { Session } from '../../session/session.ts'
@@ -35,11 +34,6 @@ export async function chooseBackup(
     })
   refuse(session, backupRemarks(backup, backups))
   return backup
-}
-
-/** Fetches the newest backup of all hosts, and tests that it can be restored. Returns the path of the file. */
-export async function newestBackup(session: Session, clusterId: string | undefined): Promise<string> {
-  return fetchTested(session, await chooseBackup(session, { clusterId }))
 }
 
 /** Without `clusterId`, the user must choose if there are backups of several clusters: the newest may be of an empty one. */

@@ -119,10 +119,12 @@ function roleOf({ status, entry, host }: MemberReading, term: bigint | undefined
   return status === undefined && entry === undefined && host?.process === undefined ? null : 'voter'
 }
 
-/** Counts the voters in the member list, or the nodes of the inventory if the list is unknown. */
+/** Counts the voters in the member list, or, if the list is unknown, the nodes of the inventory that are not known to be learners. */
 function quorumStatus(judged: readonly { member: MemberReading; verdict: Judged }[]): QuorumStatus {
   const voters = judged
-    .filter(({ member }) => (member.listKnown ? member.entry?.isLearner === false : member.node !== undefined))
+    .filter(({ member: { listKnown, entry, node, status } }) =>
+      listKnown ? entry?.isLearner === false : node !== undefined && status?.isLearner !== true,
+    )
     .map(({ member, verdict }): Voter => ({ name: member.name, health: votes(verdict) ? 'healthy' : 'unknown' }))
   return {
     voters: voters.length,

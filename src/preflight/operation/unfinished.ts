@@ -5,7 +5,7 @@ import type { Problem } from '../../engine/problem.ts'
 import { DeployError, exitCode } from '../../errors.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { Move } from '../../inventory/move.ts'
-import { operationNames } from '../../engine/operation-names.ts'
+import { formsNewCluster, operationNames } from '../../engine/operation-names.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 
 /** The refusal because of an operation record. The run that has written it may still be running. */
@@ -69,7 +69,7 @@ export function checkUnfinished(
  */
 export function withoutMember(operation: OperationRecord, name: NodeName): OperationRecord | 'nothing' | 'in the way' {
   const { node, moves } = operation.args
-  if (operation.name === operationNames.recover) return 'in the way'
+  if (formsNewCluster(operation.name)) return 'in the way'
   if (node === name) return 'nothing'
   if (typeof node === 'string' || operation.finish === '') return 'in the way'
   if (!Array.isArray(moves)) return operation
@@ -80,14 +80,16 @@ export function withoutMember(operation: OperationRecord, name: NodeName): Opera
 /** The commands that end an unfinished operation: finish it, roll it back, or remove the member of a lost host. */
 export function waysOut({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {
   const forward = `finish it: ${finish}`
-  if (name === operationNames.snapshotRestore) return [forward, 'or end the cluster: etcd-deploy down']
+  const gone = formsNewCluster(name) ? away.map((host) => `if the host of ${host} is dead, add it to --gone`) : []
+  if (name === operationNames.snapshotRestore) return [forward, ...gone, 'or end the cluster: etcd-deploy down']
   const back = abortLine({ name, finish })
   const lost =
-    name === operationNames.memberRemove || name === operationNames.recover
+    name === operationNames.memberRemove || formsNewCluster(name)
       ? []
       : away.filter((host) => typeof node !== 'string' || host === node)
   return [
     forward,
+    ...gone,
     ...(back === undefined ? [] : [`or ${waysBack[name] ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
     ...lost.map((host) => `or, if the host of ${host} is permanently lost: etcd-deploy member remove ${host}`),
   ]

@@ -96,7 +96,8 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
             await hostOutput('node1', 'etcdctl put kept yes')
           },
         },
-        'etcd-deploy down': [agreed, agreed],
+        'etcd-deploy snapshot restore --replace backup.db': agreed,
+        'etcd-deploy down': agreed,
         'etcd --data-dir old.etcd --listen-client-urls http://127.0.0.1:12379 --advertise-client-urls http://127.0.0.1:12379 --listen-peer-urls http://127.0.0.1:12380 &':
           { typed: (command) => `timeout 30 ${command.replace('&', '>/dev/null 2>&1 &')}` },
         'etcdctl --endpoints http://127.0.0.1:12379 get KEY': {
