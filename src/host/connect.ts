@@ -14,6 +14,8 @@ import type { Reports } from './shell/shell.ts'
 import { ssh2Transport } from './ssh2/transport.ts'
 import type { Transport } from './transport.ts'
 
+export { unsavedHostKey } from './known-hosts/unsaved.ts'
+
 export interface ConnectOptions extends LoginOptions, Reports {
   /** The results of this run's earlier logins. */
   attempts?: Attempts

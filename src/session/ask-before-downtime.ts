@@ -12,7 +12,7 @@ type EtcdLike = Provider<DesiredState, ObservedState, StageTarget>
 
 /**
  * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a member is not healthy, the
- * changes before that restart may repair it, so the engine asks only when it is there.
+ * changes before that restart may repair it, so the engine asks only right before the restart.
  */
 export function askBeforeDowntime(
   provider: EtcdLike,

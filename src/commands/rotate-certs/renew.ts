@@ -124,7 +124,7 @@ async function refuseDeliveriesEarly(session: Session, options: RotateOptions): 
   if (areAllHealthy(session.cluster, await seeHosts(session))) await refuseUndeliverableIfAny(session, options)
 }
 
-/** Clients without `deliver` still have their previous certificates, whose expiry `status` must go on reporting. */
+/** Clients without `deliver` still have their previous certificates, whose expiry `status` must still report. */
 async function warnOfCopies(
   session: Session,
   options: RotateOptions,

@@ -1,0 +1,21 @@
+import { accessSync, constants, existsSync } from 'node:fs'
+
+import { expandHome } from '../home.ts'
+import { lookUp, type Place } from './host-key.ts'
+
+/** Returns the file and the name under which it should have the key of this place, if it has no key and cannot be written. */
+export async function unsavedHostKey(place: Place): Promise<{ file: string; name: string } | undefined> {
+  const [file] = place.knownHosts.map(expandHome)
+  if (file === undefined || !isReadOnly(file)) return undefined
+  const { name, lines, portless } = await lookUp(place)
+  return lines.length + portless.length > 0 ? undefined : { file, name }
+}
+
+function isReadOnly(file: string): boolean {
+  try {
+    accessSync(file, constants.W_OK)
+    return false
+  } catch {
+    return existsSync(file)
+  }
+}
