@@ -19,4 +19,6 @@ error_in() { # output of a program
 # Seconds for a call that reads the whole database, also on a slow and busy disk.
 patience_for() { echo $((100 + $1 / 1048576)); }
 # The job must not give up backups for space that a test only borrows. Some network file systems have no such locks.
-take_turn() { if [ -d "${directory:-}" ]; then exec 7<"$directory"; flock -w 1800 7 2>/dev/null || :; fi; }
+take_turn() { # longest wait in seconds
+  if [ -d "${directory:-}" ]; then exec 7<"$directory"; flock -w "$1" 7 2>/dev/null || :; fi
+}

@@ -88,7 +88,7 @@ folder='' part='' copying=''
 trap finish EXIT
 trap 'exit 1' HUP INT TERM
 folder=$(present_folder)
-take_turn
+take_turn 1800
 # First of all, because a full disk may be the reason why no member answers.
 tidy
 protect_member "$(database_size)"

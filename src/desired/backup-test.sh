@@ -77,7 +77,8 @@ compare() {
 file=$2 folder='' work='' pid=''
 trap '[ -z "$work" ] || { stop; rm -rf "$work"; }; [ -z "${formed:-}" ] || write_metrics "$folder"' EXIT
 trap 'exit 1' HUP INT TERM
-take_turn
+# A restore may wait for this test, and a job may hang.
+take_turn 60
 if [ -z "$file" ]; then
   folder=$(present_folder)
   file=$(newest_good "${folder:-$directory}")

@@ -133,6 +133,7 @@ RequiresMountsFor=${backup?.directory ?? ''}
 
 [Service]
 Type=oneshot
+StartLimitInterval=0
 ${own.join('\n')}
 UMask=0077
 # Programs of copyWith may need a home and a cache.

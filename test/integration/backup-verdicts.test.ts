@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { hostOutput, labReset } from '../lab/lab.ts'
 import { expectSaved, listedBackups, realisticData, runUnit, stopTimer, warningsOf } from './support/backups.ts'
+import { gatewayOf } from './support/gateway.ts'
 import { includedKinds, isIncluded } from './support/is-included.ts'
 import { newCluster } from './support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from './support/run-events.ts'
@@ -46,7 +47,15 @@ test.for(versions.filter(has))('all keys of etcd %s are compared, also with leas
     const run = await site.run(['snapshot test', await fetchNewest(site)])
     expect(notesOf(run), run.stdout).toMatch(compared)
   }
-  if (version !== '3.3.25') return
+  if (version === '3.3.25') await expectV2KeysNamed(site)
+
+  const post = await gatewayOf(site)
+  await post('maintenance/alarm', { action: 'ACTIVATE', alarm: 'CORRUPT' })
+  expect((await runUnit('node1')).journal).toMatch(/backup failed: .*suspect: it was saved during the alarm CORRUPT/)
+  expect((await listedBackups(site))[0]).toMatchObject({ savedDuringCorrupt: true, suspect: expect.any(String) })
+})
+
+async function expectV2KeysNamed(site: Site): Promise<void> {
   await hostOutput(
     'node1',
     'cd /etc/etcd-admin; . /etc/etcd-backup/settings; $etcdctl --endpoints $own --ca-file $ca --cert-file $cert --key-file $key set /old 1',
@@ -54,7 +63,7 @@ test.for(versions.filter(has))('all keys of etcd %s are compared, also with leas
   expect(await expectSaved('node1')).toContain('keys of the v2 API')
   expect(await timerTest()).toContain('keys of the v2 API')
   expect((await listedBackups(site))[0]).toMatchObject({ lacksV2Keys: true })
-})
+}
 
 test.runIf(isIncluded('harmless backups'))(
   'the test tells a bad file from a host that cannot test, which blocks no restore',

@@ -3,6 +3,7 @@ import { task } from '../../engine/task.ts'
 import { combineErrors, DeployError, exitCode, type ExitCode } from '../../errors.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
+import { shellFile } from '../../shell-file.ts'
 import { neededBackup } from '../../session/backup/read-backups.ts'
 
 /** Runs the job of the timer now: on one host after the other, because each reads the whole database of a member. */
@@ -59,12 +60,4 @@ const notInstalled = 5
 /** Lines of a successful job that the user must see. */
 const remarkable = /^(the (data of|number of keys|keys could not)|no other member) |: the disk is too small/
 
-/** Prints the journal of this run, without the lines in which systemd repeats that it failed. */
-const start = `
-[ -e "/etc/systemd/system/$1" ] || exit 5
-began=$(date +%s.%6N) code=0
-systemctl start "$1" 2>/dev/null || code=1
-journalctl --sync 2>/dev/null || :
-journalctl -u "$1" --since "@$began" --no-pager -o cat 2>/dev/null | grep -v "^\\(Starting\\|Finished\\|Started\\|Stopped\\|Failed to start\\) \\|: Main process exited, code=exited\\|: Failed with result 'exit-code'" | grep -v '^removed [^ ]*$' | tail -n 40 || :
-exit "$code"
-`
+const start = shellFile(import.meta.url, './start-job.sh')
