@@ -3,5 +3,5 @@
 . ../../observe/use-member.sh
 
 point_to_member
-etcdctl_soon get etcd-deploy/any --keys-only >/dev/null 2>&1 || exit 0
-etcdctl_soon --user=etcd-deploy-nobody:nothing get etcd-deploy/any --keys-only >/dev/null 2>&1 || echo refused
+answer=$(etcdctl_soon get etcd-deploy/any --keys-only 2>&1) || { printf '%s\n' "$answer" | tail -n 1; exit 0; }
+if etcdctl_soon --user=etcd-deploy-nobody:nothing get etcd-deploy/any --keys-only >/dev/null 2>&1; then echo allowed; else echo refused; fi

@@ -24,7 +24,14 @@ export async function checkAuth(
   if (node === undefined) return []
   const script = { text: asNobody, args: memberAccess(cluster, node) }
   const output = await outputOf(context, node.name, script, 'check whether authentication is enabled')
-  if (output !== 'refused\n') return []
+  if (output === 'allowed\n') return []
+  if (output !== 'refused\n')
+    return refusalOn(node.name, {
+      message: `it is unknown whether authentication is enabled, with which etcd cannot be upgraded from ${from} to ${to}`,
+      tried: 'read a key',
+      answered: output,
+      next: 'check the member with etcd-deploy status, then run the same command again',
+    })
   return refusalOn(node.name, {
     message: `etcd cannot be upgraded from ${from} to ${to} with authentication enabled`,
     tried: 'read as an unknown user',
