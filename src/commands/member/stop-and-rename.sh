@@ -1,7 +1,8 @@
 # Arguments: data directory, WAL directory or empty, service, marker of a member that was ready, directory of previous files.
 
 service=$3.service was_ready=$4 previous=$5
-systemctl stop "$service" 2>/dev/null || :
+# This fails for a unit that does not exist. The data of a member that still runs must not be renamed.
+answer=$(systemctl stop "$service" 2>&1) || case $(systemctl show "$service" -p MainPID) in MainPID=[1-9]*) echo "$answer" >&2; exit 1 ;; esac
 systemctl reset-failed "$service" 2>/dev/null || :
 (
 . ../../steps/rename-data.sh
