@@ -1,3 +1,4 @@
+import { clockToleranceMs } from '../../session/backup/parse-backups.ts'
 import type { BackupJson } from '../../session/backup/read-backups.ts'
 import type { Database } from './databases.ts'
 
@@ -10,7 +11,7 @@ export function growthPerDay(
 ): number | null {
   const recent = backups
     .map((backup) => ({ ...backup, atMs: Date.parse(backup.time) }))
-    .filter(({ atMs, sizeBytes }) => nowMs - atMs <= 14 * dayMs && sizeBytes > 0)
+    .filter(({ atMs, sizeBytes }) => nowMs - atMs <= 14 * dayMs && atMs <= nowMs + clockToleranceMs && sizeBytes > 0)
     .toSorted((a, b) => a.atMs - b.atMs)
   // The files of members differ in size, and each host usually saves the same member.
   const spans = [...Map.groupBy(recent, ({ host }) => host).values()].map((ofHost) => {
