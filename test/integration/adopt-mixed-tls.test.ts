@@ -50,7 +50,7 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))(
     }
 
     async function obstacles(): Promise<string[]> {
-      const { run, answer } = await site.look()
+      const { run, answer } = await site.look('--binaries', 'installed:/usr/local/bin')
       expect(run.code, run.stdout + run.stderr).toBe(0)
       return [...new Set(answer?.obstacles.map(({ message }) => message))]
     }

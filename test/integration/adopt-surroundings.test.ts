@@ -4,7 +4,7 @@ import { hostOutput, killHost, labHost, labReset, startHost } from '../lab/lab.t
 import { siteOf, type FoundSite } from './support/found-site.ts'
 import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './support/hand-made.ts'
 import { isIncluded } from './support/is-included.ts'
-import { expectDone, problemText } from './support/run-events.ts'
+import { expectDone, notesOf, problemText } from './support/run-events.ts'
 
 const host = 'node1'
 const yes = ['--yes', '--allow-downtime']
@@ -76,9 +76,14 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))(
         service: "ExecStart=/bin/sh -c 'while pgrep -x etcd >/dev/null; do sleep 0.05; done; exit 1'",
       })
       const before = await processes(tied)
+      await writeFiles(host, {
+        '/etc/systemd/system/unloaded.service': `[Unit]\nRequires=store.service\n[Service]\n${idle}`,
+        '/etc/systemd/system/asking.service': `[Service]\nExecStartPre=/bin/systemctl is-active etcd\n${idle}`,
+      })
       expect((await site.look()).answer?.obstacles).toEqual([])
       const run = await convert()
       expect(run.code, run.stdout).toBe(1)
+      expect(notesOf(run)).toMatch(/tied to it: asking.service, binds.service, .*sidecar.service, unloaded.service/)
       expect(problemText(run)).toMatch(/the unit fragile.service is no longer active[^]*runs again as before/)
       expect(await processes(tied)).toBe(before)
       await untilSucceeds(host, 'systemctl is-active -q fragile')

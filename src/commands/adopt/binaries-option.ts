@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises'
 import { dirname, isAbsolute, relative, resolve } from 'node:path'
 import { usageError } from '../../errors.ts'
 import { examineInventory } from '../../inventory/resolve.ts'
+import type { Raw } from '../../session/inventory/answers.ts'
 
 /** Converts the value of `--binaries` to the key `binaries` of the inventory `file`. */
 export async function binariesOf(text: string | undefined, file: string): Promise<unknown> {
@@ -12,6 +13,13 @@ export async function binariesOf(text: string | undefined, file: string): Promis
   const problem = examined.kind === 'wrong' ? examined.problems[0] : undefined
   if (problem !== undefined) throw usageError(`--binaries: ${problem.reason}`, forms)
   return binaries
+}
+
+/** Installed programs stay in their directory, so the inventory names no other. */
+export function withBinaries(raw: Raw, binaries: unknown): Raw {
+  if (binaries === undefined) return raw
+  const bin: unknown = Reflect.get(Object(binaries) as object, 'installed')
+  return { ...raw, ...(bin !== undefined && { paths: { ...(raw['paths'] as Raw), bin } }), binaries }
 }
 
 const forms =

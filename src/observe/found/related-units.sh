@@ -10,9 +10,11 @@ related_units() { # name of a unit
     # systemd does not know the relations of a unit that it has not loaded, such as one that cron starts.
     for alias in $(systemctl show "$1" -p Names 2>/dev/null | sed 's/^Names=//'); do
       pattern=$(printf %s "$alias" | sed 's/[.\\]/\\&/g; s/@.*\\\./@[^ ]*\\./')
-      grep -rlsE "^[[:space:]]*((Requires|Requisite|Binds?To|PartOf|Wants|Upholds|After)[[:space:]]*=(.*[[:space:]])?)?$pattern([[:space:]\\\\]|\$)" \
-        /etc/systemd/system /run/systemd/system /usr/local/lib/systemd/system /usr/lib/systemd/system /lib/systemd/system |
-        sed 's|\.d/[^/]*$||; s|.*/||'
+      for folder in /etc/systemd/system /run/systemd/system /usr/local/lib/systemd/system /usr/lib/systemd/system /lib/systemd/system; do
+        grep -rlsE -e "^[[:space:]]*((Requires|Requisite|Binds?To|PartOf|Wants|Upholds|After)[[:space:]]*=(.*[[:space:]])?)?$pattern([[:space:]\\\\]|\$)" \
+          -e "^Exec.*systemctl.*[[:space:]]${pattern%\\.service}(\\.service)?([[:space:];\"']|\$)" "$folder" || :
+        for link in "$folder"/*.requires/"$alias"; do [ ! -L "$link" ] || echo "$link"; done
+      done | sed -E 's,\.(d|requires)/[^/]*$,,; s,.*/,,'
     done
   } | grep -vxF -e '' -e "$1" | sort -u
 }

@@ -26,6 +26,7 @@ if [ "$found" ] && [ "$pid" = "${found_pid:-}" ]; then
   state 'recording its sockets, its clients and the active units'
   record_outside_view "$pid"
   record_active_units
+  rm -f "$adopted/returning"
 fi
 . ../../observe/hand-over.sh
 
