@@ -11,7 +11,7 @@ import { toExitCode } from '../../session/print-error.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { createAsk } from '../../ui/ask.ts'
 import { cleanLine } from '../../ui/text.ts'
-import { binariesOf } from './binaries-option.ts'
+import { binariesOf, withBinaries } from './binaries-option.ts'
 import { compareSurvey } from './differences.ts'
 import { hostNotes } from './host-obstacles.ts'
 import { needLines, needsOf } from './needs.ts'
@@ -61,10 +61,7 @@ export function look(addresses: readonly string[], options: LookOptions): Promis
       places: placesOf(options.nodes),
       port: options.port,
     })
-    const found = {
-      ...inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh }),
-      ...(binaries !== undefined && { binaries }),
-    }
+    const found = withBinaries(inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh }), binaries)
     const { raw, examined } = validInventory(found, file)
     if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
     await createInventory(
