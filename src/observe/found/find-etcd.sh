@@ -92,6 +92,7 @@ for pid in $(candidates | sort -un); do
     case $config in /*) ;; *) config=${cwd%/}/$config ;; esac
     config=$root$config
     encoded config <"$config" 2>/dev/null || :
+    if edited=$(stat -Lc %Y "$config" 2>/dev/null); then echo "config-age $(($(date +%s) - edited))"; fi
   fi
   if grep -q '/snap/db (deleted)$' "$process/maps" 2>/dev/null && ! grep -q '/snap/db$' "$process/maps"; then echo 'deleted yes'; fi
   database=$(sed -n 's|^[^/]*\(/.*/member/snap/db\)$|\1|p' "$process/maps" 2>/dev/null | head -n 1)

@@ -26,6 +26,8 @@ export interface FoundProcess {
   tuning: readonly string[]
   /** The text of its configuration file. */
   config: string | undefined
+  /** Seconds since that file was last written. */
+  configAgeS?: number | undefined
   starter: Starter
   /** Its database was deleted while it runs. */
   isDeleted: boolean
@@ -89,6 +91,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
       .filter((line) => line !== ''),
     tuning: all('tuning'),
     config: config === '' ? undefined : decoded(config),
+    configAgeS: all('config-age').map(Number)[0],
     starter: starterOf(one, all),
     isDeleted: one('deleted') === 'yes',
     etcdctl: all('etcdctl')[0],
