@@ -43,11 +43,7 @@ test.runIf(isIncluded('checks before a restore'))(
     await hideHosts(['node2'])
     await hostOutput('node2', 'systemctl stop etcd')
     await untilLeaderless('node1')
-    await hostOutput(
-      'node1',
-      `rm -rf /var/backups/etcd*/"$(sed -n 's/.*"clusterId": "\\(.*\\)".*/\\1/p' /var/lib/etcd-deploy/etcd/formed.json)"/*
-       fallocate -l 200M "$(ls -d /var/lib/etcd/member.2*)/filler"`,
-    )
+    await hostOutput('node1', 'fallocate -l 200M "$(ls -d /var/lib/etcd/member.2*)/filler"')
     site.edit({
       settings: { 'quota-backend-bytes': '12MiB' },
       backup: { every: '6h', copyWith: ['true', '{file}'], secrets: { pw: { env: 'RESTIC_PASSWORD' } } },

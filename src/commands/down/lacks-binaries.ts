@@ -1,5 +1,6 @@
 import { bringBinaries } from '../../desired/fetch-binaries.ts'
 import { DeployError } from '../../errors.ts'
+import { layoutOf } from '../../etcd/layout.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { Session } from '../../session/session.ts'
 import { hasOwnBinaries } from '../../steps/uninstall.ts'
@@ -8,16 +9,20 @@ import { hasOwnBinaries } from '../../steps/uninstall.ts'
 export async function lacksBinaries({ cluster, emit, signal }: Session, seen: ObservedState): Promise<boolean> {
   const hosts = reachedHosts(seen).filter(([, on]) => hasOwnBinaries(cluster, on))
   const architectures = new Set(hosts.flatMap(([, on]) => on.architecture ?? []))
-  try {
-    await bringBinaries({ cluster, emit, signal, architectures, download: true })
-    return false
-  } catch (error) {
-    if (!(error instanceof DeployError) || signal.aborted) throw error
-    emit({
-      type: 'warning',
-      message: `the binaries stay in ${cluster.paths.bin} for a restore, as the controller cannot get etcd ${cluster.version} again: ${error.message}`,
-      next: [...error.next, 'to delete them afterwards, run etcd-deploy down again'],
-    })
-    return true
-  }
+  const { etcd, etcdctl, etcdutl, binarySums } = layoutOf(cluster)
+  const own = [etcd, etcdctl, etcdutl, binarySums]
+  const { binaries, paths, version } = cluster
+  // A build from source takes minutes.
+  const download = ('kind' in binaries ? [binaries] : Object.values(binaries)).every(({ kind }) => kind !== 'source')
+  const brought = await bringBinaries({ cluster, emit, signal, architectures, download }).catch((error: unknown) => {
+    if (error instanceof DeployError && !signal.aborted) return error
+    throw error
+  })
+  if (brought !== 'not-at-hand' && !(brought instanceof DeployError)) return false
+  emit({
+    type: 'warning',
+    message: `the binaries stay in ${paths.bin} for a restore, as the controller does not have etcd ${version}${brought === 'not-at-hand' ? '' : `: ${brought.message}`}`,
+    next: [`to delete them: etcd-deploy exec --sudo -- rm -f ${own.join(' ')}`],
+  })
+  return true
 }

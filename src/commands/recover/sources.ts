@@ -32,7 +32,7 @@ export interface Search {
 
 export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; snapshot?: SnapshotStatus }
 
-/** Lists the survivors, the newest backup and the source that the user has named. Changes no host. */
+/** Lists the survivors, the newest backups of this and the previous cluster, and the source that the user has named. Changes no host. */
 export async function findSources(session: Session, { seen, clusterId, from }: Search): Promise<Found[]> {
   const { cluster } = session
   const survivors = survivorsOf(cluster, seen).map((name): Found => {
@@ -41,10 +41,10 @@ export async function findSources(session: Session, { seen, clusterId, from }: S
   })
   const all = cluster.backup === undefined ? [] : await readBackups(session)
   const own = newestGood(all, clusterId)
-  // Right after a restore, only the previous cluster has backups.
+  // Right after a restore, the backups of the previous cluster may be the only ones.
   const previous = newestGood(all.filter((backup) => backup.clusterId !== clusterId))
   const backups = all
-    .filter((backup) => backup === (own ?? previous) || backup.name === from)
+    .filter((backup) => backup === own || backup === previous || backup.name === from)
     .map((backup): Found => {
       const { name, revision, keys } = backup
       const isOfOtherCluster = backup.clusterId !== clusterId

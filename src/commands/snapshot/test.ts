@@ -14,7 +14,7 @@ import { testRestore } from '../../session/backup/test-restore.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { toExitCode } from '../../session/print-error.ts'
 import { checkRestore } from '../../session/restore/checks.ts'
-import { uploadOf } from '../../session/restore/test-file.ts'
+import { withUpload } from '../../session/restore/test-file.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { snapshotFolder } from '../../session/snapshot/folder.ts'
 import { chooseBackup } from './newest-backup.ts'
@@ -43,7 +43,7 @@ export function snapshotTest(word: string | undefined, options: SnapshotTestOpti
 
 async function testGiven(session: Session, { from, snapshot }: Source): Promise<void> {
   refuse(session, await checkRestore(session, { ...snapshot, file: from }, 'test'))
-  session.emit({ type: 'note', message: await testRestore(session, await uploadOf(session, snapshot)) })
+  session.emit({ type: 'note', message: await withUpload(session, snapshot, (tested) => testRestore(session, tested)) })
 }
 
 /** The controller reads the release and the authentication from a copy, which is deleted afterwards. */

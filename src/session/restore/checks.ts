@@ -17,6 +17,7 @@ import { refuseUnwritable } from '../../pki/writable.ts'
 import { clusterProblems } from '../cluster-problems.ts'
 import { pkiPassphrase, provePassphrase } from '../secrets.ts'
 import type { Session } from '../session.ts'
+import { hasBackupSecrets } from '../step-inputs.ts'
 import { binariesForRestore } from './binaries.ts'
 import { checkSpace } from './space.ts'
 
@@ -47,6 +48,8 @@ export async function checkRestore(
     })),
     ...(await thrownBy(async () => refuseUnwritable(store?.folder ?? cluster.pki.dir, 'the new cluster'))),
   ]
+  // Only warns, while the user can still answer no and set the secret.
+  await hasBackupSecrets(session, true)
   return [...checkSnapshotFits(cluster, snapshot), ...(purpose === 'test' ? asWarnings(obstacles) : obstacles)]
 }
 

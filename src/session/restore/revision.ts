@@ -5,10 +5,12 @@ import { readBackups } from '../backup/read-backups.ts'
 import type { Situation } from './situation.ts'
 
 /** Returns by how much a restore must raise this revision. A watch from a revision that the cluster has not reached gets no event and no error. */
-export async function raiseFor({ session, seen, store }: Situation, revision: number): Promise<number> {
+export async function raiseFor({ session, seen, store, earlier }: Situation, revision: number): Promise<number> {
   // The backups are one source among several, and must not keep the cluster from coming back.
   const backups = session.cluster.backup === undefined ? [] : await readBackups(session).catch(() => [])
-  return raiseAbove(revision, store, [highestRevision(seen), ...backups.map((backup) => backup.revision)])
+  // An interrupted run may have stopped the members, which then report no revision.
+  const before = (earlier?.source?.revision ?? 0) + (earlier?.raise ?? 0) - leastRaise
+  return raiseAbove(revision, store, [highestRevision(seen), before, ...backups.map((backup) => backup.revision)])
 }
 
 export function raiseAbove(

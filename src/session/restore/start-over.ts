@@ -69,7 +69,7 @@ interface Attempt {
 }
 
 /** The settings of a member are written before its data, and removed after it. */
-export function abandonedAttempt(cluster: Cluster, seen: ObservedState): Attempt | undefined {
+function abandonedAttempt(cluster: Cluster, seen: ObservedState): Attempt | undefined {
   return reachedHosts(seen).flatMap(([, on]) => attemptOn(cluster, on) ?? [])[0]
 }
 

@@ -6,11 +6,14 @@ function source(name: string, revision: number | undefined, parts: Partial<Sourc
 }
 
 const damaged = source('node1', undefined, { doubt: 'its database cannot be read' })
+const earlier = source('backup', 99, { isOfOtherCluster: true })
 
 test.each<[string, Source[], string | undefined, string]>([
   ['the highest revision wins', [source('node1', 9), source('node2', 10)], undefined, 'node2'],
   ['a backup wins against an outdated survivor', [source('node1', 9), source('backup', 10)], undefined, 'backup'],
   ['a survivor wins against an equal backup', [source('backup', 9), source('node1', 9)], undefined, 'node1'],
+  ['a backup of an earlier cluster never wins', [earlier, source('node1', 9)], undefined, 'node1'],
+  ['--from selects such a backup', [earlier, source('node1', 9)], 'backup', 'backup'],
   ['--from selects older data', [source('node1', 9), source('node2', 10)], 'node1', 'node1'],
   ['--from ignores a damaged survivor', [damaged, source('backup', 3)], 'backup', 'backup'],
 ])('%s', (_, sources, from, name) => {
