@@ -10,10 +10,10 @@ export function defaultOf(name: string, version: string): string | undefined {
   return typeof entry === 'string' ? entry : Object.entries(entry).findLast(([since]) => atLeast(version, since))?.[1]
 }
 
-/** The flag of this name, if the release has it. */
+/** The flag of this name, if the release has it. Releases before 3.3 are read like it, so that `adopt` can show them. */
 export function flagIn(name: string, version: string): Flag | undefined {
   const flag: Flag | undefined = Object.hasOwn(flags, name) ? flags[name as FlagName] : undefined
-  return flag !== undefined && hasFlag(flag, version) ? flag : undefined
+  return flag !== undefined && hasFlag(flag, atLeast(version, '3.3') ? version : '3.3.0') ? flag : undefined
 }
 
 /** A value, or the values by the first release that has each. Switches that are off by default are left out. */

@@ -44,7 +44,7 @@ describe.runIf(isIncluded('adopted settings'))('a converted member equals the fo
         `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --ca-file ${ssl}/ca.crt`,
       ]
       const site = await oneMember('3.3.25', flags, async () => {
-        const ca = await newOpensslCa('/CN=found CA', 30)
+        const ca = await newOpensslCa('/CN=found CA', 800)
         await installCertificates('node1', ca, [address, 'localhost'])
       })
       const { run, answer } = await site.look()
@@ -66,7 +66,7 @@ describe.runIf(isIncluded('adopted settings'))('a converted member equals the fo
 
   test('a cluster of a role, with a dead member, converts with no difference', { timeout: 350_000 }, async () => {
     const hosts = ['node1', 'node2', 'node3'] as const
-    const ca = await newOpensslCa('/CN=found CA', 30)
+    const ca = await newOpensslCa('/CN=found CA', 800)
     const site = await foundSite(role(ca), hosts)
     onTestFinished(() => site.remove())
     const before = await sockets('node1')
@@ -107,7 +107,7 @@ async function expectSameClients(): Promise<void> {
 function role(ca: OpensslCa): FoundKind {
   return {
     async build(hosts) {
-      const client = (name: string) => ca.issue(name, { subject: `/CN=${name}`, usage: 'clientAuth', days: 30 })
+      const client = (name: string) => ca.issue(name, { subject: `/CN=${name}`, usage: 'clientAuth', days: 400 })
       const [app, revoked] = [await client('app'), await client('revoked')]
       const list = await revocationList(ca, revoked.cert)
       const peers = hosts.map((host) => `${host}=https://${host}.db.test:2380`).join(',')
@@ -159,7 +159,7 @@ async function oneMember(version: string, flags: readonly string[], prepare?: ()
 }
 
 async function installCertificates(host: NodeName, ca: OpensslCa, names: readonly string[]): Promise<void> {
-  const { cert, key } = await ca.issue(host, { subject: '/CN=etcd-peer', names, days: 30 })
+  const { cert, key } = await ca.issue(host, { subject: '/CN=etcd-peer', names, days: 400 })
   await copyFiles(host, { [`${ssl}/ca.crt`]: ca.cert, [`${ssl}/etcd.crt`]: cert })
   await copyFiles(host, { [`${ssl}/etcd.key`]: key, ...(host === 'node1' && { [`${ssl}/ca.key`]: ca.key }) }, '600')
 }

@@ -50,7 +50,7 @@ export function compareMembers(
       })
       const { ignored } = readSettings(member.etcd, parse)
       const leftOut = ignored.map((subject) => ({ member: node.name, subject, now: ignoredNow, after: 'not set' }))
-      return [...changed, ...leftOut]
+      return [...changed, ...editedFile(node, member.etcd), ...leftOut]
     }),
     obstacles: pairs.flatMap(({ node, member }) => unkeptSettings(cluster, node, member)),
   }
@@ -72,6 +72,14 @@ export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison
       members.flatMap(({ etcd }) => etcd ?? []),
     ),
   )
+}
+
+/** etcd reads its file only when it starts, so the running member may have other settings than the file shows. */
+function editedFile({ name }: Node, { configAgeS, upS }: FoundEtcd): Difference[] {
+  // Both times are rounded to seconds.
+  if (configAgeS === undefined || configAgeS >= upS - 2) return []
+  const [now, after] = ['as at the last start', 'with the edits since then']
+  return [{ member: name, subject: 'configuration file', now, after, access: 'other' }]
 }
 
 const ignoredNow = 'ignored by etcd'
@@ -97,7 +105,7 @@ export function differenceLines(
 ): string[] {
   const ignored = [...new Set(differences.flatMap(({ now, subject }) => (now === ignoredNow ? [subject] : [])))]
   const last =
-    ignored.length === 0 ? [] : [`left out, because this release of etcd ignores them: ${ignored.join(', ')}`]
+    ignored.length === 0 ? [] : [`left out, as this release of etcd is not known to read them: ${ignored.join(', ')}`]
   const changes = differences.filter(({ now }) => now !== ignoredNow)
   if (changes.length === 0) return ['the conversion keeps all sockets, access rules and settings', ...last]
   const same = Map.groupBy(changes, ({ subject, now, after }) => JSON.stringify([subject, now, after]))

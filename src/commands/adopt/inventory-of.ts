@@ -8,6 +8,7 @@ import { nodeOf } from './node-of.ts'
 import { serviceOf } from './service-of.ts'
 import { versionOf, type Survey, type SurveyedMember } from './survey.ts'
 import { tlsOf } from './tls-of.ts'
+import { oldestRelease } from './valid-inventory.ts'
 
 interface About {
   /** The name for the cluster. */
@@ -18,7 +19,8 @@ interface About {
 /** The inventory that a person would write for the cluster as it is: only values that differ from the defaults. */
 export function inventoryOf({ members: surveyed }: Survey, { cluster, ssh }: About): Raw {
   const names = namesFor(surveyed)
-  const version = surveyed.flatMap((member) => versionOf(member) ?? [])[0] ?? ''
+  // The inventory accepts no suffix such as `-rc.1`.
+  const version = surveyed.flatMap((member) => versionOf(member) ?? [])[0]?.replace(/[-+].*/, '') ?? oldestRelease
   const service = serviceOf(
     cluster,
     surveyed.flatMap(({ etcd }) => etcd ?? []),

@@ -17,16 +17,16 @@ export function likeTheOthers(member: SurveyedMember, all: readonly SurveyedMemb
   const isShared = (text: string, of: (other: SurveyedMember) => string | undefined): boolean =>
     all.some((other) => other !== model && of(other) === text)
   const adapted = (text: string): string => text.replaceAll(pattern, (word) => own.get(word) ?? word)
-  const isOwn = (url: string): boolean => {
-    const { address = '' } = placeIn(url) ?? {}
-    return !isAddress(address) || isLoopback(address) || isWildcard(address) || to.includes(address)
-  }
+  const isOwn = (url: string): boolean => !isOfOneHost(url) || to.includes(placeIn(url)?.address)
   const { settings, dataDir, walDir } = model.etcd
   const entries = Object.entries(settings).flatMap(([flag, value]): [string, string][] => {
     const text = isShared(value, ({ etcd }) => etcd?.settings[flag]) ? value : adapted(value)
     if (!flag.startsWith('listen-')) return [[flag, text]]
-    const urls = text.split(',').filter(isOwn).join(',')
-    if (urls !== '') return [[flag, urls]]
+    const all = text.split(',')
+    const urls = all.filter(isOwn)
+    // If its address is unknown, loopback alone would shut its clients out. So it gets the default.
+    const isUnknown = all.some(isOfOneHost) && !urls.some(isOfOneHost)
+    if (!isUnknown) return [[flag, urls.join(',')]]
     return flag === 'listen-metrics-urls' ? [] : [[flag, 'unknown']]
   })
   return {
@@ -40,6 +40,16 @@ export function likeTheOthers(member: SurveyedMember, all: readonly SurveyedMemb
   }
 }
 
-function wordsOf({ entry }: SurveyedMember): (string | undefined)[] {
-  return [placeIn(entry.clientUrls[0] ?? '')?.address, placeIn(entry.peerUrls[0] ?? '')?.address, entry.name]
+function wordsOf({ entry, address }: SurveyedMember): (string | undefined)[] {
+  return [
+    isAddress(address) ? address : undefined,
+    placeIn(entry.clientUrls[0] ?? '')?.address,
+    placeIn(entry.peerUrls[0] ?? '')?.address,
+    entry.name,
+  ]
+}
+
+function isOfOneHost(url: string): boolean {
+  const { address = '' } = placeIn(url) ?? {}
+  return isAddress(address) && !isLoopback(address) && !isWildcard(address)
 }

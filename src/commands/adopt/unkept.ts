@@ -1,21 +1,35 @@
 import { flagIn } from '../../etcd/flag-defaults.ts'
 import { readValue } from '../../etcd/setting-values.ts'
 import { peerUrl } from '../../etcd/urls.ts'
+import { atLeast, sameSeries } from '../../etcd/versions.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { leafOf, revokedAt } from '../../observe/found/admission.ts'
 import { advertised, flagEffect } from './effects.ts'
 import type { Obstacle } from './obstacles.ts'
 import type { ReadMember } from './running.ts'
+import { versionOf } from './survey.ts'
 
 type Unkept = Omit<Obstacle, 'member'>
 
 /** The differences to which a user cannot simply consent, because the member would lose its data, its peers or an unknown protection. */
 export function unkeptSettings(cluster: Cluster, node: Node, member: ReadMember): Obstacle[] {
-  const all = [directories, peerAddress, values, files, outgoingCertificate].flatMap((find) =>
+  const all = [release, directories, peerAddress, values, files, outgoingCertificate].flatMap((find) =>
     find(member, cluster, node),
   )
   return all.map((each) => ({ member: member.entry.name || member.entry.id, ...each }))
+}
+
+/** A release before 3.3 is an obstacle of the whole cluster. */
+function release(member: ReadMember, { version }: Cluster): Unkept[] {
+  const running = versionOf(member) ?? version
+  if (sameSeries(running, version) || !atLeast(running, '3.3')) return []
+  return [
+    {
+      message: `it runs etcd ${running}, but the inventory has ${version}`,
+      next: 'set version to the running release; after the conversion, change it with etcd-deploy upgrade',
+    },
+  ]
 }
 
 function directories({ etcd }: ReadMember, cluster: Cluster, node: Node): Unkept[] {

@@ -3,6 +3,9 @@ import { examineInventory } from '../../inventory/resolve.ts'
 import type { Examined } from '../../inventory/resolve.ts'
 import type { Raw } from '../../session/inventory/answers.ts'
 
+/** Stands for a release that etcd-deploy does not support. The conversion is refused for it. */
+export const oldestRelease = '3.3.27'
+
 /**
  * Removes each found value that the rules of the inventory refuse, so that `status` and `snapshot save` work in any case. The comparison with
  * the running members then reports what is missing. Only values that the user has given can stay wrong.
@@ -18,7 +21,7 @@ export function validInventory(found: Raw, file: string): { raw: Raw; examined: 
 function remove(raw: Raw, path: Problem['path']): boolean {
   const keys = path.map(String)
   const [top = '', node = '', key = ''] = keys
-  if (top === 'version' && raw['version'] !== oldest) return Reflect.set(raw, 'version', oldest)
+  if (top === 'version' && raw['version'] !== oldestRelease) return Reflect.set(raw, 'version', oldestRelease)
   // Two members on one host, or at one address: the first one leads to the cluster.
   if (top === 'nodes' && ['address', 'ssh'].includes(key))
     return Object.keys(at(raw, ['nodes'])).length > 1 && removeAt(raw, [top, node])
@@ -28,9 +31,6 @@ function remove(raw: Raw, path: Problem['path']): boolean {
   for (let length = keys.length; length >= least; length--) if (removeAt(raw, keys.slice(0, length))) return true
   return false
 }
-
-/** Stands for a release that etcd-deploy does not know. The conversion is refused for it. */
-const oldest = '3.3.27'
 
 function removeAt(raw: Raw, keys: readonly string[]): boolean {
   const [above, last] = [at(raw, keys.slice(0, -1)), keys.at(-1) ?? '']

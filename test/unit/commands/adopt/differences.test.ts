@@ -119,6 +119,7 @@ describe('lists a difference', () => {
     ['account', false, () => plain({}, { isAccountTransient: true })],
     ['unsafe-no-fsync', false, () => plain({ 'unsafe-no-fsync': 'true' })],
     ['ETCD_ROOT_PASSWORD', false, () => plain({}, { environment: ['ETCD_ROOT_PASSWORD=hunter2'] })],
+    ['configuration file', true, () => plain({}, { arguments: [], config: inFile(''), configAgeS: 10, upS: 60 })],
     ['vendor-password', true, () => plain({ 'vendor-password': 'hunter2' })],
     ['advertised client URLs', true, () => plain({ 'advertise-client-urls': 'http://0.0.0.0:2379' })],
     ['client sockets', true, () => plain({ 'listen-client-urls': 'http://10.0.0.1:2379,unix:///run/etcd.sock' })],
@@ -160,6 +161,18 @@ test.each<[RegExp, Flags]>([
   expect((await plain(flags)).obstacles.map(({ message }) => message)).toEqual([expect.stringMatching(expected)])
 })
 
+test.each(['3.2.32', '3.6.0-rc.3'])('etcd %s gets an inventory with its data directory', async (version) => {
+  const environment = ['ETCD_DATA_DIR=/data/etcd']
+  const { cluster } = compared(await started(1, {}, { version, environment }))
+  expect([cluster.version, cluster.paths.data]).toEqual([version === '3.2.32' ? '3.3.27' : '3.6.0', '/data/etcd'])
+})
+
+test('two members on one host get an inventory with the first one', async () => {
+  const second = { ...usualFlags(1, 'http'), name: 's2', 'initial-advertise-peer-urls': 'http://10.0.0.1:12380' }
+  const { cluster } = compared(await started(1, usualFlags(1, 'http')), await started(1, second))
+  expect(cluster.nodes.map(({ name }) => name)).toEqual(['s1'])
+})
+
 test('a dead member gets the settings of the others, with its own name and address', async () => {
   const living = await Promise.all(
     [1, 2].map((index) =>
@@ -186,4 +199,24 @@ test('authentication by password is an obstacle, even with the key of the CA', a
   const member = await started(1, { ...usualFlags(1, 'https'), ...trusted }, files)
   const [obstacle] = obstaclesTo({ ...survey(member), isAuthOn: true }, new Date())
   expect(obstacle?.message).toContain('only by password')
+})
+
+test.each([
+  ['10.0.0.3', { listen: '10.0.0.3' }],
+  ['s3.corp', undefined],
+])('a dead member with a DNS name, which SSH reaches at %s, listens for other hosts', async (address, client) => {
+  const named = (index: number): Flags => ({
+    'initial-advertise-peer-urls': `http://s${index}.corp:2380`,
+    'advertise-client-urls': `http://s${index}.corp:2379`,
+  })
+  const [one, two, three] = await Promise.all(
+    [1, 2, 3].map((index) => started(index, { ...usualFlags(index, 'http'), ...named(index) })),
+  )
+  const { raw } = compared(...[one, two].flatMap((each) => each ?? []), {
+    ...found(3),
+    ...three,
+    address,
+    etcd: undefined,
+  })
+  expect((raw['nodes'] as Record<string, { client?: object }>)['s3']?.client).toEqual(client)
 })

@@ -7,6 +7,7 @@ import { memberEnv } from '../../../../src/etcd/member-env.ts'
 import { durationMs } from '../../../../src/etcd/units.ts'
 import type { Node } from '../../../../src/inventory/model.ts'
 import { clusterOn } from '../../../../src/inventory/paths/cluster-on.ts'
+import type { FoundProcess } from '../../../../src/observe/found/processes.ts'
 import { seededRandom, testSeed } from '../../../instruments/seeded.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
 import { survey } from './samples.ts'
@@ -85,11 +86,7 @@ test.each(['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.16', '3.7.3'])
         ...usualFlags(1, scheme),
         ...Object.fromEntries([...drawn].map(([name, flag]) => [name, pick(valuesOf(name, flag))])),
       }
-      const [asFlags = [], asVariables = []] = [0, 1].map((half) =>
-        Object.entries(set).filter(([name]) => (name.length + table.indexOf(entry)) % 2 === half),
-      )
-      const environment = asVariables.map(([name, value]) => `${envName(name)}=${value}`)
-      const member = await started(1, Object.fromEntries(asFlags), { ...files, version, environment })
+      const member = await started(1, {}, { ...files, version, ...pick([asFlagsAndVariables, asFile])(set) })
       const { cluster, differences, obstacles } = compared(member)
       const node = cluster.nodes[0] as Node
       const context = { state: 'existing', token: '', architecture: 'amd64', unit: '', trust: [] } as const
@@ -110,8 +107,8 @@ test.each(['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.16', '3.7.3'])
           copied.test(name) ||
           (name === 'initial-advertise-peer-urls' && text.includes(value.replace(/^https?/, ''))) ||
           (/cert-(auth|allowed)/.test(name) && hasTls !== true) ||
-          // Since 3.4 the trusted CA alone demands the same of peers.
-          (name === 'peer-client-cert-auth' && !version.startsWith('3.3'))
+          // The CA alone demands the same of peers; in 3.3 only as peer-ca-file.
+          (name === 'peer-client-cert-auth' && (!version.startsWith('3.3') || 'peer-ca-file' in set))
         const subject =
           subjects.find(([pattern]) => pattern.test(name))?.[1] ?? (name.endsWith('cert-auth') ? /s need|login/ : /$^/)
         const isReported = reported.includes(name) || reported.includes(envName(name)) || subject.test(reported)
@@ -121,6 +118,31 @@ test.each(['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.16', '3.7.3'])
     expect(lost).toEqual([])
   },
 )
+
+function asFlagsAndVariables(set: Record<string, string>): Partial<FoundProcess> {
+  const { flag = [], variable = [] } = Object.groupBy(Object.entries(set), () => pick(['flag', 'variable'] as const))
+  return {
+    arguments: flag.map(([name, value]) => `--${name}=${value}`),
+    environment: variable.map(([name, value]) => `${envName(name)}=${value}`),
+  }
+}
+
+/** The file has sections for TLS, and durations in nanoseconds. JSON is YAML too. */
+function asFile(set: Record<string, string>): Partial<FoundProcess> {
+  const sections: Record<string, Record<string, string>> = {
+    'client-transport-security': {},
+    'peer-transport-security': {},
+  }
+  const top = Object.entries(set).flatMap(([name, value]): [string, unknown][] => {
+    const [, peer, key] =
+      /^(peer-)?((?:client-)?(?:cert|key)-file|(?:trusted-)?ca-file|client-cert-auth|auto-tls)$/.exec(name) ?? []
+    const type = (flags as Record<string, Flag>)[name]?.type
+    if (key === undefined) return [[name, type === 'duration' ? (durationMs(value) ?? 0) * 1e6 : value]]
+    Object.assign(sections[`${peer === undefined ? 'client' : 'peer'}-transport-security`] ?? {}, { [key]: value })
+    return []
+  })
+  return { config: JSON.stringify({ ...Object.fromEntries(top), ...sections }) }
+}
 
 function same(one: string | undefined, other: string): boolean {
   const [a = '', b] = [one ?? '', other].map((text) => String(durationMs(text) ?? text.split(',').toSorted().join()))
