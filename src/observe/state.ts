@@ -203,6 +203,8 @@ export interface EtcdSeen {
   answers?: boolean
   /** The member answers, but rejects even reads without quorum. */
   refusesReads?: boolean
+  /** The member runs 3.3, whose status has no alarms, and the request for them has failed. */
+  hidesAlarms?: boolean
   status: EndpointStatus | undefined
   members: MemberEntry[] | undefined
   clusterId: string | undefined

@@ -56,8 +56,9 @@ export function wouldRaiseAlarm(cluster: Cluster, name: NodeName, seen: Observed
   return reachedHosts(seen).some(([, each]) => (ageS(each, reclaimedMark(cluster)) ?? Infinity) < writtenS)
 }
 
-/** Ages can be compared between hosts whose clocks differ. */
+/** Ages can be compared between hosts whose clocks differ. A time in the future tells nothing. */
 function ageS({ files, clock }: ReachedHost, path: string): number | undefined {
   const file = files.get(path)
-  return file && clock.hostMs / 1000 - file.modifiedS
+  const age = file && clock.hostMs / 1000 - file.modifiedS
+  return age === undefined || age < 0 ? undefined : age
 }

@@ -2,14 +2,16 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { SpaceJson } from '../../src/commands/space/report.ts'
 import type { Run } from '../instruments/run-cli.ts'
-import { hostOutput, labReset, onHost, type NodeName } from '../lab/lab.ts'
+import { hostOutput, labHost, labReset, onHost, type NodeName } from '../lab/lab.ts'
 import { putMegabytes } from './support/fill-database.ts'
-import { isIncluded } from './support/is-included.ts'
+import { includedKinds } from './support/is-included.ts'
 import { newCluster } from './support/new-cluster.ts'
 import { eventsOf, eventText, notesOf, problemText, summaryOf } from './support/run-events.ts'
 import type { Site } from './support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const versions = ['3.4.23', '3.6.16']
+const isDrawn = includedKinds('repairs under an alarm', versions)
 const timeout = 240_000
 let site: Site
 
@@ -44,12 +46,10 @@ async function withoutNode3(work: () => Promise<void>): Promise<void> {
   }
 }
 
-describe.runIf(isIncluded('repairs under an alarm'))(
-  'a full cluster that lacks one of three members',
-  { timeout },
-  () => {
+for (const version of versions)
+  describe.runIf(isDrawn(version))(`a full cluster of ${version} that lacks one of three members`, { timeout }, () => {
     beforeAll(async () => {
-      site = await newCluster(hosts, { settings: { 'quota-backend-bytes': '32MiB' } })
+      site = await newCluster(hosts, { version, settings: { 'quota-backend-bytes': '32MiB' } })
       const leased = 'etcdctl put leased 1 --lease="$(etcdctl lease grant 3600 | cut -d" " -f2)"'
       await hostOutput('node1', `${leased}; etcdctl put deleted 1; etcdctl del deleted; etcdctl compaction 3`)
     }, timeout)
@@ -98,5 +98,17 @@ describe.runIf(isIncluded('repairs under an alarm'))(
       await expectWrites()
       await run(0, 'status --deep')
     })
-  },
-)
+
+    test('is repaired together with its learner, whose file counts too', async () => {
+      await hostOutput('node1', 'etcdctl del --prefix live; etcdctl del --prefix more')
+      await hostOutput('node3', 'systemctl stop etcd; rm -r /var/lib/etcd/member /var/lib/etcd-deploy/etcd/ready/*')
+      await hostOutput('node1', 'etcdctl member remove "$(etcdctl member list | grep node3 | cut -d, -f1)"')
+      const add = `etcdctl member add node3 --learner --peer-urls https://${labHost('node3').address}:2380`
+      await expect.poll(async () => (await onHost('node1', add)).code, { timeout: 30_000 }).toBe(0)
+      await hostOutput('node3', 'systemctl start etcd')
+      await fill('history')
+      await run(0, 'space --reclaim --yes --allow-downtime')
+      await expectWrites()
+      for (const { name, sizeBytes } of await members()) expect(sizeBytes, name).toBeLessThan(9e6)
+    })
+  })

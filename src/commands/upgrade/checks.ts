@@ -1,4 +1,4 @@
-import { refusal, refusalOn, type Problem } from '../../engine/problem.ts'
+import { refusal, refusalOn, warningOn, type Problem } from '../../engine/problem.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { needsDowngrade, needsFreshSnapshots, refuseStep } from '../../etcd/upgrade-rules.ts'
 import { compareVersions, sameSeries } from '../../etcd/versions.ts'
@@ -110,6 +110,8 @@ export function checkInstalled(cluster: Cluster, seen: ObservedState): Problem[]
 /** Checks the space for two more sets of binaries: the staged ones, and the backup of the old ones. */
 function tooFull(cluster: Cluster, seen: ObservedState): Problem[] {
   return reachedHosts(seen).flatMap(([host, on]) => {
+    if (on.upgrade?.freeKiB === Infinity)
+      return [warningOn(host, { message: 'the free space for the binaries was not checked, because df has failed' })]
     const freeMiB = Math.floor((on.upgrade?.freeKiB ?? Infinity) / 1024)
     if (freeMiB >= neededMiB || areInstalled(cluster, on)) return []
     return refusalOn(host, {

@@ -28,6 +28,7 @@ import {
 import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
 import { checkSameData } from '../../session/same-data.ts'
+import { changedDefaults } from './changed-defaults.ts'
 import { checkAlarms, checkAuth } from './check-cluster.ts'
 import { checkInstalled, checkOutdated, checkPath, checkUpgrade } from './checks.ts'
 import { wasReverted, editRelease, withRelease } from './edit-release.ts'
@@ -162,6 +163,7 @@ function planOf(
     needs: { leadsTo: wanted.cluster },
     ask: async () => {
       const names = wanted.cluster.nodes.map(({ name }) => name)
+      for (const message of isNew ? changedDefaults(wanted.cluster, way) : []) session.emit({ type: 'note', message })
       if (isNew) await confirmQuorumImpact(wanted, options, { names, why: 'to run another release' }, seen)
     },
     snapshot: { of: session },

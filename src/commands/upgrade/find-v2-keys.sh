@@ -10,4 +10,4 @@ for pause in 1 2 0; do
   case $answer in *'detected custom'*) exit 0 ;; esac
   sleep "$pause"
 done
-printf '%s\n' "$answer"
+printf '%s\n' "${answer:-etcdutl has ended without an answer}"

@@ -32,6 +32,7 @@ export function readEtcd(output: ProbeOutput | undefined): EtcdSeen | undefined 
       .filter((line) => line !== ''),
     ...(withoutQuorum.code > 0 && tookMs < silenceMs ? { refusesReads: true } : {}),
     ...(withoutQuorum.code === 0 ? { answers: true } : {}),
+    ...(alarms.code > 0 ? { hidesAlarms: true } : {}),
     status: endpoint && { ...endpoint, errors: [...endpoint.errors, ...listed] },
     members: list?.members,
     clusterId: endpoint?.clusterId ?? list?.clusterId,

@@ -38,7 +38,15 @@ export function guardWhileCorrupt(
   seen: ObservedState,
 ): Problem | undefined {
   const alarms = activeAlarms(seen).filter(({ kind }) => kind === 'CORRUPT')
-  if (alarms.length === 0 || !isHealthy(reached(seen, takesDown))) return undefined
+  if (!isHealthy(reached(seen, takesDown))) return undefined
+  if (reachedHosts(seen).every(([, on]) => !isHealthy(on) || on.etcd?.hidesAlarms === true))
+    return errorOn(host, {
+      message: `no member has listed the alarms, and with the alarm CORRUPT ${takesDown} must not be stopped`,
+      tried: 'etcdctl alarm list',
+      next: 'run the same command again; if this repeats, find the cause: etcd-deploy status',
+      exitCode: exitCode.refused,
+    })
+  if (alarms.length === 0) return undefined
   const raisedBy = alarms.map(({ memberId }) => (memberId === '0' ? 'no particular member' : `member ${memberId}`))
   return errorOn(host, {
     message: `etcd has the alarm CORRUPT: the data of the members differs, and ${takesDown} may be the member whose data is right`,
@@ -51,6 +59,7 @@ export function guardWhileCorrupt(
 
 /** The same for a stop of the whole cluster, which would restart every healthy member later. */
 export function checkStopWhileCorrupt(seen: ObservedState): Problem[] {
+  if (activeAlarms(seen).length === 0) return []
   const refusals = reachedHosts(seen).map(([host]) =>
     guardWhileCorrupt({ host, what: 'stop the whole cluster', why: 'stop was asked for', takesDown: host }, seen),
   )

@@ -41,6 +41,7 @@ function changes(seen: ObservedState, on?: string[]): number | undefined {
 test.each([
   ['a file at the quota is shrunk', state(63), 1],
   ['a small file that has missed the last reclaim is shrunk', state(2, { reclaimedAgoS: 50 }), 1],
+  ['a mark from the future is ignored', state(2, { reclaimedAgoS: -50 }), undefined],
   ['a file with room starts', state(40), undefined],
   ['a file as large as the others starts', state(61, { sizeMiB: 60 }), undefined],
   ['any file starts during the alarm', state(63, { errors: ['memberID:1 alarm:NOSPACE'] }), undefined],
@@ -68,4 +69,12 @@ test.each([
 ])('with the alarms %j, one of the last two members may be stopped with %s', (errors, flag) => {
   const refusal = guard(of, { host: 'node1', what: 'stop', why: 'asked', takesDown: 'node1' }, state(2, { errors }))
   expect([refusal?.error.exitCode, refusal?.allowedBy]).toEqual([3, flag])
+})
+
+test('no healthy member is stopped while the alarms are unknown', () => {
+  const hiding = (name: string) => host(of, name, { etcd: etcd(of, name, { hidesAlarms: true }) })
+  const stop = { host: 'node1', what: 'stop', why: 'asked', takesDown: 'node1' }
+  const two = { node1: hiding('node1'), node2: hiding('node2') }
+  expect(guard(of, stop, reading(two).seen)).toBeUndefined()
+  expect(guard(of, stop, reading({ ...two, node3: hiding('node3') }).seen)?.error.exitCode).toBe(3)
 })

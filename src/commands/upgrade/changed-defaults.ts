@@ -1,0 +1,17 @@
+import type { UpgradePath } from '../../desired/upgrade-path.ts'
+import { defaultOf, flagIn } from '../../etcd/flag-defaults.ts'
+import { flags } from '../../etcd/flags.ts'
+import type { Cluster } from '../../inventory/model.ts'
+
+/** One line for each default that changes on this way, unless the inventory of the new release has the setting for every node. */
+export function changedDefaults({ nodes }: Cluster, { from, to }: UpgradePath): string[] {
+  return Object.keys(flags).flatMap((name) => {
+    const flag = flagIn(name, from)
+    const newName = [name, flag?.renamedTo ?? ''].find((each) => flagIn(each, to) !== undefined)
+    // etcd-deploy chooses the logger itself.
+    if (flag === undefined || newName === undefined || name === 'logger') return []
+    const [before = 'none', after = 'none'] = [defaultOf(name, from), defaultOf(newName, to)]
+    if (before === after || nodes.every(({ settings }) => settings[newName] !== undefined)) return []
+    return [`etcd ${to} has another default for ${newName}: ${after} instead of ${before}`]
+  })
+}
