@@ -8,8 +8,7 @@ import type { Raw } from '../../session/inventory/answers.ts'
 export async function binariesOf(text: string | undefined, file: string): Promise<unknown> {
   if (text === undefined) return undefined
   const binaries = await sourceIn(text, file)
-  const raw = { cluster: 'found', version: '3.6.16', nodes: { node1: { address: '192.0.2.1' } }, binaries }
-  const examined = examineInventory(raw, { file, connects: false })
+  const examined = examineInventory({ ...standIn, binaries }, { file, connects: false })
   const problem = examined.kind === 'wrong' ? examined.problems[0] : undefined
   if (problem !== undefined) throw usageError(`--binaries: ${problem.reason}`, forms)
   return binaries
@@ -20,6 +19,14 @@ export function withBinaries(raw: Raw, binaries: unknown): Raw {
   if (binaries === undefined) return raw
   const bin: unknown = Reflect.get(Object(binaries) as object, 'installed')
   return { ...raw, ...(bin !== undefined && { paths: { ...(raw['paths'] as Raw), bin } }), binaries }
+}
+
+/** An inventory for checks before the cluster is known. Like the real one, it leaves the name `etcdctl` to the host's own program. */
+export const standIn = {
+  cluster: 'found',
+  version: '3.6.16',
+  nodes: { node1: { address: '192.0.2.1' } },
+  service: { name: 'etcd-found' },
 }
 
 const forms =

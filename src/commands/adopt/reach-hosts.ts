@@ -7,6 +7,7 @@ import { findEtcd } from '../../session/adopt/find-etcd.ts'
 import { connectToAll, type Connecting } from '../../session/connect.ts'
 import type { Raw } from '../../session/inventory/answers.ts'
 import { askFound, type Answers } from './ask-found.ts'
+import { standIn } from './binaries-option.ts'
 import { isOfProduct } from './kinds.ts'
 
 export interface Reaching extends Connecting {
@@ -43,8 +44,7 @@ export async function reachHosts(
     const nodes = Object.fromEntries(some.map((address) => [hostName(address, fresh.indexOf(address)), { address }]))
     const { ssh, binaries } = about
     const raw: Raw = {
-      cluster: 'found',
-      version: '3.6.16',
+      ...standIn,
       nodes,
       ...(ssh !== undefined && { ssh }),
       ...(binaries !== undefined && { binaries }),

@@ -7,7 +7,7 @@ const inventory = `${import.meta.dirname}/inventory.ts`
 test.each<[string, unknown]>([
   ['source', 'source'],
   ['https://example.com/v{version}/{file}', { mirror: 'https://example.com/v{version}/{file}' }],
-  ['installed:/usr/bin', { installed: '/usr/bin' }],
+  ['installed:/usr/local/bin', { installed: '/usr/local/bin' }],
   [import.meta.dirname, { folder: import.meta.dirname }],
   [relative('.', import.meta.filename), { file: './binaries-option.test.ts' }],
 ])('reads --binaries %s', async (text, source) => {
