@@ -1,5 +1,6 @@
 import type { Starter } from '../../etcd/found/member.ts'
 import { readLogIds, type LogIds } from '../../etcd/log-ids.ts'
+import { withoutUtf16 } from '../../text-file.ts'
 import { sharedWith, taskOf } from './shared-unit.ts'
 
 /** An etcd that runs on a host, as `find-etcd.sh` reports it. */
@@ -90,7 +91,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
       .split('\n')
       .filter((line) => line !== ''),
     tuning: all('tuning'),
-    config: config === '' ? undefined : decoded(config),
+    config: config === '' ? undefined : withoutUtf16(Buffer.from(config, 'base64')).toString(),
     configAgeS: all('config-age').map(Number)[0],
     starter: starterOf(one, all),
     isDeleted: one('deleted') === 'yes',

@@ -17,9 +17,9 @@ unit_facts() { # name of a unit, its control group
   fragment=$(property "$1" FragmentPath)
   [ ! -s "$fragment" ] || echo "FragmentPath $fragment"
   systemctl cat "$1" 2>/dev/null | sed -nE '
-    s/^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice)=./tuning &/p
+    s/^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice|Nice|OOMScoreAdjust|(CPU|IO)Scheduling[A-Za-z]*|TasksMax|Limit(NPROC|MEMLOCK|CORE|AS|FSIZE))=/tuning &/p
     /^LimitNOFILE=65536$/d
-    s/^(LimitNOFILE|IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=./tuning &/p'
+    s/^(LimitNOFILE|IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=/tuning &/p'
   # Only the programs are printed, because their arguments may contain a password.
   systemctl show "$1" -p ExecStartPre -p ExecStartPost -p ExecStopPost 2>/dev/null | sed -n 's/^\([A-Za-z]*\)={ path=\([^ ;]*\).*/hook \1=\2/p'
   related_units "$1" | sed 's/^/related /'

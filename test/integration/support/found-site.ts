@@ -15,6 +15,8 @@ export interface FoundSite {
   clients: Clients
   /** Runs the program beside the inventory, with `--json`. */
   run(command: string, ...args: string[]): Promise<Run>
+  /** Runs it as a person does, without `--json`. */
+  runPlain(command: string, ...args: string[]): Promise<Run>
   /** Lets all later runs use this program, such as an earlier release, or the present one again. */
   useProgram(program?: string): void
   /** Runs `adopt ADDRESS` for the first host. If it succeeds, the inventory gets the lab's copy of the release. */
@@ -63,6 +65,7 @@ export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSi
     found,
     clients: clientsOf(found, hosts),
     run,
+    runPlain: (command, ...args) => runEtcdDeploy([...command.split(' '), ...args], { cwd: folder, env }),
     useProgram: (path) => void (program = path),
     async look(...args) {
       rmSync(file, { force: true })
