@@ -31,7 +31,8 @@ export type RunEvent =
   | { type: 'task-begin'; id: string; what: string }
   | { type: 'task-end'; id: string; what: string; outcome: 'done' | 'failed'; durationMs: number }
   | { type: 'warning'; message: string; host?: string | undefined; next?: string[] }
-  | { type: 'note'; message: string; diff?: string }
+  /** `lines`, such as a table, are printed below the message at once, with their spaces. */
+  | { type: 'note'; message: string; diff?: string; lines?: string[] }
   | { type: 'command'; host: string; what: string; durationMs: number; code: number | undefined }
   | { type: 'pause'; stage: string; message: string }
   /** Why the run failed. Only `--json` prints this event; for people, the error is printed as text. */

@@ -4,7 +4,7 @@ import { diffLines, diffPrinter } from './diff.ts'
 import { asksForChanges, phraseOf } from './phrases.ts'
 import type { Renderer } from './renderer.ts'
 import { summaryLines } from './summary.ts'
-import { cleanLine } from './text.ts'
+import { clean, cleanLine } from './text.ts'
 
 type Progress = Extract<RunEvent, { type: 'progress' }>
 
@@ -54,6 +54,7 @@ export function plainRenderer(
             ? diffLines(event.diff, colors, 200)
             : []
       for (const line of lines) write(`  ${line}\n`)
+      if (event.type === 'note') for (const line of event.lines ?? []) write(`${clean(line)}\n`)
     },
     aside: (work) => work(),
     close: () => Promise.resolve(),

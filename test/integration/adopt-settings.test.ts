@@ -10,7 +10,7 @@ import { hostOutput, labHost, onHost, spareAddress, type NodeName } from '../lab
 import { mustRun } from '../lab/process.ts'
 import { foundSite, type FoundSite } from './support/found-site.ts'
 import { isIncluded } from './support/is-included.ts'
-import { expectDone, notesOf, problemText } from './support/run-events.ts'
+import { expectDone, problemText } from './support/run-events.ts'
 
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']
 const ssl = '/etc/etcd/ssl'
@@ -49,9 +49,11 @@ describe.runIf(isIncluded('adopted settings'))('a converted member equals the fo
       })
       const { run, answer } = await site.look()
       expect(answer?.obstacles, run.stdout).toEqual([])
-      const refused = await site.run('adopt --convert', ...alone)
-      expect([refused.code, problemText(refused)]).toEqual([3, expect.stringContaining('--allow-access-changes')])
-      expect(notesOf(refused)).toMatch(/advertised client URLs \(!\) +https:\/\/0\.0\.0\.0:2379 +https:/)
+      const refused = await site.runPlain('adopt --convert', ...alone)
+      expect(refused.code, refused.stderr).toBe(3)
+      expect(refused.stderr).toMatch(
+        /advertised client URLs \(!\) +https:\/\/0\.0\.0\.0:2379 +https:[^]*no member was changed[^]*--allow-access-changes/,
+      )
       await hostOutput('node1', 'systemctl is-active etcd && test ! -e /etc/etcd-main')
 
       await expectDone(site.run('adopt --convert', ...alone, '--allow-access-changes'))

@@ -2,27 +2,26 @@ import { refusedError } from '../../errors.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { confirmedOr } from '../../session/confirm.ts'
 import type { Session } from '../../session/session.ts'
-import { accessOption, differenceLines, type Difference } from './differences.ts'
+import { differenceLines } from './difference-lines.ts'
+import { accessOption, newCa, type Difference } from './differences.ts'
 
 export interface ConsentOptions {
   allowAccessChanges?: true
-  json?: true
 }
 
 /** Prints the differences, and asks if one of them changes who may connect, or where. `--yes` does not answer that question. */
 export async function askForConsent(
-  { ask, answer, emit }: Session,
+  { ask, cluster, emit }: Pick<Session, 'ask' | 'cluster' | 'emit'>,
   differences: readonly Difference[],
   options: ConsentOptions,
   command: string,
 ): Promise<void> {
-  const lines = differenceLines(differences)
-  if (options.json === true) for (const message of lines) emit({ type: 'note', message })
-  else answer(`${lines.join('\n')}\n`)
+  const [heading = '', ...lines] = differenceLines(differences, cluster.nodes.length)
+  emit({ type: 'note', message: heading, lines })
   const subjects = [...new Set(differences.flatMap(({ access, subject }) => (access === undefined ? [] : [subject])))]
   if (subjects.length === 0 || options.allowAccessChanges === true) return
   const message = `the conversion changes who may connect, or where (${subjects.join('; ')})`
-  const lacksKey = differences.some(({ after }) => after.includes('a new CA'))
+  const lacksKey = differences.some(({ after }) => after.includes(newCa))
   const next = [
     ...(lacksKey ? ['if you have the key of the CA, no new one is needed: add --ca-cert FILE --ca-key FILE'] : []),
     'to keep the present state, correct the inventory or the running members, if possible: docs/adopt.md#differences',

@@ -6,8 +6,6 @@ import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { readSettings } from '../../observe/found/settings.ts'
 import { canonicalSerial } from '../../pki/certificate.ts'
 import type { PkiStore } from '../../pki/store.ts'
-import { noColors } from '../../ui/colors.ts'
-import { table } from '../../ui/table.ts'
 import { effectsOf, flagEffect, type Effect } from './effects.ts'
 import { namesFor } from './inventory-of.ts'
 import type { Obstacle } from './obstacles.ts'
@@ -82,7 +80,9 @@ function editedFile({ name }: Node, { configAgeS, upS }: FoundEtcd): Difference[
   return [{ member: name, subject: 'configuration file', now, after, access: 'other' }]
 }
 
-const ignoredNow = 'ignored by etcd'
+export const ignoredNow = 'ignored by etcd'
+
+export const newCa = 'a new CA'
 
 /** `hasKey`: the user has named the key of the CA. Without any key, the conversion adds a CA of its own. */
 export function futurePki(
@@ -95,29 +95,6 @@ export function futurePki(
   if (store !== undefined) return { trusted: store.trust().client, revoked, canIssue: store.canIssue }
   const ca = etcds.flatMap((etcd) => issuerOf(etcd) ?? []).slice(0, 1)
   const canIssue = hasKey || ca.length === 0 || etcds.some((etcd) => caKeyOf(etcd) !== undefined)
-  const own = { subject: 'a new CA in pki/', fingerprint: '' }
+  const own = { subject: newCa, name: {}, fingerprint: '' }
   return { trusted: canIssue && ca.length > 0 ? ca : [...ca, own], revoked, canIssue }
-}
-
-/** A table with one row for each difference. Members with the same difference share a row, as do all ignored settings. */
-export function differenceLines(
-  differences: readonly (Omit<Difference, 'access'> & { access?: string | boolean })[],
-): string[] {
-  const ignored = [...new Set(differences.flatMap(({ now, subject }) => (now === ignoredNow ? [subject] : [])))]
-  const last =
-    ignored.length === 0 ? [] : [`left out, as this release of etcd is not known to read them: ${ignored.join(', ')}`]
-  const changes = differences.filter(({ now }) => now !== ignoredNow)
-  if (changes.length === 0) return ['the conversion keeps all sockets, access rules and settings', ...last]
-  const same = Map.groupBy(changes, ({ subject, now, after }) => JSON.stringify([subject, now, after]))
-  const rows = [...same.values()].flatMap((all) =>
-    all.slice(0, 1).map(({ access, subject, now, after }) => {
-      return [all.map(({ member }) => member).join(','), `${subject}${access ? ' (!)' : ''}`, now, after]
-    }),
-  )
-  const columns = ['MEMBER', 'WHAT', 'NOW', 'AFTERWARDS'].map((title) => ({ title }))
-  const lines = table(columns, rows, { colors: noColors }).split('\n')
-  const mark = changes.some(({ access }) => Boolean(access))
-    ? [`  (!) changes who may connect, or where: the conversion needs ${accessOption}`]
-    : []
-  return ['the conversion changes:', ...lines.map((line) => `  ${line}`), ...mark, ...last]
 }

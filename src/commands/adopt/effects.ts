@@ -23,7 +23,7 @@ export interface Running {
   presents: Record<Port, string>
 }
 
-export type Authority = Pick<Certificate, 'subject' | 'fingerprint'>
+export type Authority = Pick<Certificate, 'subject' | 'name' | 'fingerprint'>
 
 export interface Effect {
   text: string
@@ -90,16 +90,16 @@ function admission(member: Running, port: Port): [string, Effect][] {
   const hasTls = urls.some((flag) => /(https|unixs):/.test(valueOf(member, flag)))
   const demands = hasTls && demandsCertificate(settings, version, port)
   const cas = trusted[port]
-  const issuers = cas.length === 0 ? 'any CA that the host trusts' : listed(cas.map(({ subject }) => `"${subject}"`))
+  const issuers = cas.length === 0 ? 'any CA that the host trusts' : [...new Set(cas.map(nameOf))].join(', ')
   const needs = demands ? `a certificate of ${issuers}` : 'no certificate'
-  const fingerprints = demands ? listed(cas.map(({ fingerprint }) => fingerprint)) : ''
+  const fingerprints = demands ? listed(cas.map(({ fingerprint }) => fingerprint || 'new')) : ''
   const names = (['cn', 'hostname'] as const).flatMap((kind) =>
     (settings[`${port}-cert-allowed-${kind}`]?.split(',') ?? []).map((name) => (kind === 'cn' ? `CN=${name}` : name)),
   )
   const serials = demands ? revoked[port] : []
   const isLogin = demands && settings['client-cert-auth'] === 'true'
   return [
-    [`${port}s need`, { text: needs, key: needs + fingerprints, access: 'clients' }],
+    [`${port}s need`, { text: needs, key: demands ? `of ${fingerprints}` : '', access: 'clients' }],
     [`allowed names of ${port}s`, effect(hasTls && names.length > 0 ? listed(names) : 'all', 'clients')],
     [`revoked ${port}s`, { text: shortened(serials), key: listed(serials), access: 'clients' }],
     [`certificate for ${port}s`, effect(hasTls ? presents[port] : 'none', 'other')],
@@ -107,6 +107,11 @@ function admission(member: Running, port: Port): [string, Effect][] {
       ? [['common name is a login', effect(isLogin ? 'yes' : 'no', 'clients')] as [string, Effect]]
       : []),
   ]
+}
+
+function nameOf({ name, subject, fingerprint }: Authority): string {
+  // A CA that does not exist yet has only a description.
+  return fingerprint === '' ? subject : `"${name.cn ?? subject}"`
 }
 
 function effect(text: string, access?: Effect['access']): Effect {

@@ -3,7 +3,8 @@ import { atLeast } from '../../etcd/versions.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
 import { caKeyOf } from '../../observe/found/access.ts'
 import { v2Sentence } from '../../observe/v2-keys.ts'
-import { differenceLines, type Difference } from './differences.ts'
+import { differenceLines } from './difference-lines.ts'
+import type { Difference } from './differences.ts'
 import type { Obstacle } from './obstacles.ts'
 import { clientPortOf, versionOf, type Survey } from './survey.ts'
 
@@ -107,7 +108,7 @@ export function reportLines(survey: Survey, json: AdoptJson): string[] {
           `another etcd runs on these hosts, ${starterText(etcd.starter)}: etcd-deploy adopt ${members[0]?.host ?? ''} --port ${clientPortOf(etcd)} --cluster NAME --output NAME.ts`,
       ),
     ),
-    ...differenceLines(json.differences),
+    ...differenceLines(json.differences, members.length),
     ...(obstacles.length === 0 ? [] : ['before a conversion:']),
     ...obstacles.flatMap(({ member, message, next }) => [`  ${member}: ${message}`, `    → ${next}`]),
   ]

@@ -4,7 +4,7 @@ import { diffLines, diffPrinter } from '../diff.ts'
 import { asksForChanges } from '../phrases.ts'
 import type { Renderer } from '../renderer.ts'
 import { summaryLines } from '../summary.ts'
-import { cleanLine } from '../text.ts'
+import { clean, cleanLine } from '../text.ts'
 import { countText } from '../units.ts'
 import { startLive, type Live } from './live.ts'
 import { isEmpty, newBlock, type Block } from './block.ts'
@@ -77,6 +77,7 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
         if (event.diff === undefined) return
         return print([`${colors.bold(cleanLine(event.host))} ${cleanLine(event.what)}`, ...printDiffs([event]), ''])
       case 'note':
+        if (event.lines !== undefined) return print([cleanLine(event.message), ...event.lines.map(clean), ''])
         if (event.diff === undefined) return updateBlock(block, event, nowMs)
         return print([cleanLine(event.message), ...diffLines(event.diff, colors, 60), ''])
       default:

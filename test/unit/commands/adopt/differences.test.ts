@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { differenceLines } from '../../../../src/commands/adopt/differences.ts'
+import { differenceLines } from '../../../../src/commands/adopt/difference-lines.ts'
 import { obstaclesTo } from '../../../../src/commands/adopt/obstacles.ts'
 import type { FoundProcess } from '../../../../src/observe/found/processes.ts'
 import { makeCrl } from '../../../../src/pki/crl.ts'
@@ -94,6 +94,12 @@ describe('converts with no difference', () => {
     expect(result).toMatchObject({ ...nothing, raw: { tls: { ipAddresses: false, sans: ['etcd.corp'] } } })
   })
 
+  test('a configuration file that Windows has saved', async () => {
+    const config = `\uFEFF${inFile('max-wals: 9\n').replaceAll('\n', '\r\n')}`
+    const result = compared(await started(1, {}, { config }))
+    expect(result).toMatchObject({ ...nothing, raw: { settings: { 'max-wals': 9 }, nodes: { s1: {} } } })
+  })
+
   test('empty flags', async () => {
     expect(await plain({ 'wal-dir': '', 'cipher-suites': '', 'cert-file': '' })).toMatchObject(nothing)
   })
@@ -143,7 +149,7 @@ describe('lists a difference', () => {
     const { differences, obstacles } = await run()
     expect(differences.map((each) => [each.subject, each.access !== undefined])).toEqual([[subject, isAccess]])
     expect(obstacles).toEqual([])
-    const text = differenceLines(differences).join('\n')
+    const text = differenceLines(differences, 1).join('\n')
     expect(text).not.toContain('hunter2')
     expect(text.includes('--allow-access-changes')).toBe(isAccess)
   })
@@ -219,4 +225,12 @@ test.each([
     etcd: undefined,
   })
   expect((raw['nodes'] as Record<string, { client?: object }>)['s3']?.client).toEqual(client)
+})
+
+test('the table stays narrow', async () => {
+  const sockets = { 'listen-client-urls': 'https://10.0.0.1:2379,http://10.1.0.1:2379,http://10.2.0.1:2379' }
+  const { differences } = await secured({ ...trusted, ...sockets }, { keys: ['/ssl/etcd.key'] })
+  const lines = differenceLines([...differences, ...differences.map((each) => ({ ...each, member: 's2' }))], 2)
+  expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(116)
+  expect(lines).toContainEqual(expect.stringMatching(/^ {2}all +clients need \(!\) .* also a new CA$/))
 })

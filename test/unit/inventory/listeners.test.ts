@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest'
+import { dialLine } from '../../../src/desired/local-dial.ts'
+import { listeningAt } from '../../../src/etcd/listening.ts'
+import { listenClientUrls, localClientUrl } from '../../../src/etcd/urls.ts'
+import type { Cluster, Node } from '../../../src/inventory/model.ts'
+import { sansOf } from '../../../src/pki/sans.ts'
+import { minimal, refusals, resolved } from './samples.ts'
+
+function only(node: object): [Cluster, Node] {
+  const cluster = resolved(minimal({ nodes: { node1: { address: '10.0.0.1', ...node } } }))
+  return [cluster, cluster.nodes[0] as Node]
+}
+
+test.each<[object, string, string]>([
+  [{}, 'https://10.0.0.1:2379,https://127.0.0.1:2379', '127.0.0.1'],
+  [{ address: 'localhost' }, 'https://127.0.0.1:2379', '127.0.0.1'],
+  [{ client: { loopback: false } }, 'https://10.0.0.1:2379', '10.0.0.1'],
+  [{ client: { loopback: 'http' } }, 'https://10.0.0.1:2379,http://127.0.0.1:2379', '10.0.0.1'],
+  [{ client: { listen: ['127.0.0.1', '10.0.0.1'] } }, 'https://10.0.0.1:2379,https://127.0.0.1:2379', '127.0.0.1'],
+  [{ client: { listen: ['10.0.0.1', '::1'] } }, 'https://10.0.0.1:2379,https://[::1]:2379', '[::1]'],
+])('%j listens on %s', (options, urls, local) => {
+  const [cluster, node] = only(options)
+  expect(listenClientUrls(cluster, node).join()).toBe(urls)
+  expect(localClientUrl(cluster, node)).toBe(`https://${local}:2379`)
+  // change-ip compares the endpoints on the host with those of the inventory.
+  const { address: _, port: __, advertise: ___, ...listening } = node.client
+  expect(listeningAt(urls, 'client')).toEqual(listening)
+})
+
+test.each<[string[], string]>([
+  [['127.0.0.1'], ''],
+  [['10.0.0.1'], '# etcdctl dials a.db.corp\n'],
+  [['localhost', 'a.db.corp'], '# etcdctl dials only localhost\n'],
+  [['*.db.corp'], '# etcdctl dials only a.db.corp\n'],
+])('etcdctl on the host dials a name of the certificate %j', (names, line) => {
+  const [, node] = only({ address: 'a.db.corp', client: { listen: '10.0.0.1' } })
+  expect(dialLine(node, sansOf(names))).toBe(line)
+})
+
+test.each<[Record<string, unknown>, RegExp]>([
+  [{ nodes: { a: { address: 'a.corp', client: { loopback: 'http' } } } }, /loopback: 'http' needs another address/],
+  [{ nodes: { a: { address: '10.0.0.1' } }, tls: { ipAddresses: false } }, /10.0.0.1 is not a DNS name/],
+  [{ tls: { revoked: ['0x12'] } }, /is not a serial number/],
+])('refuses %j', (parts, message) => {
+  expect(refusals(minimal(parts))).toEqual([expect.stringMatching(message)])
+})
