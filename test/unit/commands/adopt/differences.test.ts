@@ -170,7 +170,7 @@ test.each<[RegExp, Flags]>([
 test.each(['3.2.32', '3.6.0-rc.3'])('etcd %s gets an inventory with its data directory', async (version) => {
   const environment = ['ETCD_DATA_DIR=/data/etcd']
   const { cluster } = compared(await started(1, {}, { version, environment }))
-  expect([cluster.version, cluster.paths.data]).toEqual([version === '3.2.32' ? '3.3.27' : '3.6.0', '/data/etcd'])
+  expect(cluster).toMatchObject({ version: version === '3.2.32' ? '3.3.27' : '3.6.0', paths: { data: '/data/etcd' } })
 })
 
 test('two members on one host get an inventory with the first one', async () => {
