@@ -65,7 +65,8 @@ export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSi
     found,
     clients: clientsOf(found, hosts),
     run,
-    runPlain: (command, ...args) => runEtcdDeploy([...command.split(' '), ...args], { cwd: folder, env }),
+    runPlain: (command, ...args) =>
+      runEtcdDeploy([...command.split(' '), ...args], { cwd: folder, env, timeoutMs: 400_000 }),
     useProgram: (path) => void (program = path),
     async look(...args) {
       rmSync(file, { force: true })
