@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 
 import type { Emit } from '../../engine/events.ts'
 import { DeployError } from '../../errors.ts'
+import { snapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { snapshotSummer } from '../../etcd/snapshot-sum.ts'
 import type { Host } from '../../host/host.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -12,7 +13,7 @@ export interface SavedSnapshot {
   /** The absolute path. */
   file: string
   member: string
-  /** The revision, if a tool on the host can read it. */
+  /** The revision, if a tool on the host or the controller can read it. */
   revision: number | undefined
   sizeBytes: number
   sha256: string
@@ -70,7 +71,9 @@ export async function download(request: Download): Promise<SavedSnapshot> {
     const checked = sum.end()
     if ('broken' in checked) throw unreadable(host, checked.broken)
     local.keep()
-    const { revision, notRead } = header
+    const { notRead } = header
+    // The host of a member that another tool has set up may have no etcdutl at our path.
+    const revision = header.revision ?? snapshotToRestore(local.path, {}).revision
     const saved = { file: local.path, member: node.name, revision, sizeBytes: sum.sizeBytes(), sha256: checked.sha256 }
     if (notRead === undefined) return saved
     request.emit?.({
