@@ -1,4 +1,5 @@
 import { isLoopback, isWildcard, listensOf } from '../etcd/urls.ts'
+import { allowedByAll } from '../etcd/allowed-names.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { isAddress } from '../inventory/address.ts'
 import type { Cluster, Endpoints, Node } from '../inventory/model.ts'
@@ -18,6 +19,8 @@ export type NamedRequest = Omit<LeafRequest, 'notBefore'> & {
   name: string
   /** Optional names and addresses. They are left out if the CA does not allow them. */
   spare?: readonly string[]
+  /** The only common names that members admit. */
+  allowedCns?: readonly string[] | undefined
 }
 
 /** The client certificate of `etcdctl` on the hosts. Its user in etcd is root, which may do everything if authentication is enabled. */
@@ -31,8 +34,10 @@ export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, Reache
     return (['server', 'peer'] as const).map((kind) => {
       // etcd's gateway connects to the client port with the server certificate.
       const all = [...names, ...admittingNames(cluster, kind === 'peer' ? 'peer' : 'client', names)]
-      const spare = spareNames(names, needed[kind])
-      return { ...common, ...sansOf(all), kind, name, cn: kind === 'peer' ? peerCommonName(cluster, cn) : cn, spare }
+      const request = { ...common, ...sansOf(all), kind, name }
+      if (kind === 'server') return { ...request, cn, spare: spareNames(all, needed.server) }
+      const allowedCns = allowedByAll(cluster.nodes, 'peer-cert-allowed-cn')
+      return { ...request, cn: peerCommonName(cluster, cn), spare: spareNames(names, needed.peer), allowedCns }
     })
   })
   const clientNames = sansOf(admittingNames(cluster, 'client', []))

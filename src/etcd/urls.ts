@@ -57,7 +57,7 @@ export function listensOf({ listen, alsoListen = [] }: Pick<ClientEndpoint, 'lis
 }
 
 /** All addresses on which the member listens for clients. */
-export function clientAddresses(client: Pick<ClientEndpoint, 'listen' | 'alsoListen' | 'loopback'>): string[] {
+function clientAddresses(client: Pick<ClientEndpoint, 'listen' | 'alsoListen' | 'loopback'>): string[] {
   const named = listensOf(client)
   const addsNone = client.loopback === false || named.some((address) => isWildcard(address) || isLoopback(address))
   return addsNone ? named : [...named, '127.0.0.1']

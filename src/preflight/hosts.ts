@@ -79,7 +79,7 @@ function hostProblems(
     ...pathProblems(cluster, node, on),
     ...spaceProblems(cluster, node, on, { hasQuorum: hasQuorum(cluster, seen) }),
     ...serviceProblems(cluster, node, on),
-    ...settingsFitProblems(cluster, node, on, seen),
+    ...settingsFitProblems(cluster, node, on),
   ]
 }
 

@@ -1,18 +1,16 @@
-import { leafRequests } from '../desired/certificate-requests.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import { envName } from '../etcd/settings.ts'
 import { hiddenBy, type Hiding } from '../etcd/sandbox.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { addedLines } from '../observe/service-environment.ts'
-import { reached, reachedHosts, type ObservedState, type ReachedHost } from '../observe/state.ts'
+import type { ReachedHost } from '../observe/state.ts'
 
 /**
- * Settings that etcd accepts, but that do not fit the unit or the certificates of this host. The inventory alone does not show that: the host
- * may have drop-ins and names of its own.
+ * Settings that etcd accepts, but that do not fit the unit of this host. The inventory alone does not show that: the host may have drop-ins.
  */
-export function settingsFitProblems(cluster: Cluster, node: Node, on: ReachedHost, seen: ObservedState): Problem[] {
-  return [...hiddenKeys(cluster, node, on), ...hiddenLogs(cluster, node, on), ...unnamedPeer(cluster, node, seen)]
+export function settingsFitProblems(cluster: Cluster, node: Node, on: ReachedHost): Problem[] {
+  return [...hiddenKeys(cluster, node, on), ...hiddenLogs(cluster, node, on)]
 }
 
 /** etcd reads the keys of `auth-token` when it starts. */
@@ -57,30 +55,6 @@ function hiddenFiles(
   })
 }
 
-/** With `peer-cert-allowed-hostname`, members accept only peers whose certificate has one of these names. */
-function unnamedPeer(cluster: Cluster, node: Node, seen: ObservedState): Problem[] {
-  const flag = 'peer-cert-allowed-hostname'
-  const refusing = cluster.nodes.filter(({ name, settings }) => {
-    const on = reached(seen, name)
-    return name !== node.name && settings[flag] !== undefined && !(on && runsWith(on, flag, settings[flag]))
-  })
-  if (refusing.length === 0) return []
-  const peers = leafRequests(cluster, new Map(reachedHosts(seen))).filter(({ kind }) => kind === 'peer')
-  const own = cluster.tls.certificates === 'shared' ? peers[0] : peers.find(({ name }) => name === node.name)
-  if (own === undefined) return []
-  const names = [...own.dnsNames, ...own.ipAddresses]
-  const other = refusing.find(({ settings }) => !settings[flag]?.split(',').some((allowed) => isNamed(allowed, names)))
-  if (other === undefined) return []
-  return mistake(cluster, node, flag, {
-    message: `${other.name} would reject ${node.name}, whose certificate contains no name in ${flag}`,
-    next: `leave it out, as only members have certificates of the CA for peers, or add the name to tls.sans`,
-  })
-}
-
-function isNamed(host: string, names: readonly string[]): boolean {
-  return names.includes(host.toLowerCase()) || names.includes(host.toLowerCase().replace(/^[^.]+/, '*'))
-}
-
 /** A member that runs with the setting proves that it fits. */
 function runsWith({ process }: ReachedHost, flag: string, value: string): boolean {
   return process?.environment[envName(flag)] === value
@@ -88,6 +62,6 @@ function runsWith({ process }: ReachedHost, flag: string, value: string): boolea
 
 function mistake(cluster: Cluster, node: Node, flag: string, facts: { message: string; next: string }): Problem[] {
   const place = { file: cluster.file, path: ['settings', flag] }
-  const tried = 'compare the settings with the unit and the certificates'
+  const tried = 'compare the settings with the unit'
   return [{ error: new InventoryMistake({ place, host: node.name, tried, ...facts }) }]
 }

@@ -46,7 +46,7 @@ function isNamed(url: string, server: Certificate | undefined): boolean {
   return names.includes(address) || names.includes(address.replace(/^[^.]+/, '*'))
 }
 
-export function caOf(etcd: FoundEtcd, leaf: Certificate): CertificateFile | undefined {
+function caOf(etcd: FoundEtcd, leaf: Certificate): CertificateFile | undefined {
   const trusted = ['trusted-ca-file', 'ca-file', 'peer-trusted-ca-file', 'peer-ca-file'].flatMap(
     (flag) => certificateAt(etcd, fileOf(etcd, flag)) ?? [],
   )

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
+import { leafRequests } from '../../../src/desired/certificate-requests.ts'
 import { dialLine } from '../../../src/desired/local-dial.ts'
 import { listeningAt } from '../../../src/etcd/listening.ts'
 import { listenClientUrls, localClientUrl } from '../../../src/etcd/urls.ts'
 import type { Cluster, Node } from '../../../src/inventory/model.ts'
 import { sansOf } from '../../../src/pki/sans.ts'
+import { cluster as sample, host } from '../observe/samples.ts'
 import { minimal, refusals, resolved } from './samples.ts'
 
 function only(node: object): [Cluster, Node] {
@@ -43,4 +45,15 @@ test.each<[Record<string, unknown>, RegExp]>([
   [{ tls: { revoked: ['0x12'] } }, /is not a serial number/],
 ])('refuses %j', (parts, message) => {
   expect(refusals(minimal(parts))).toEqual([expect.stringMatching(message)])
+})
+
+test.each<[Record<string, unknown>, string, string]>([
+  [{ 'peer-cert-allowed-cn': ['a', 'b'] }, 'peer', 'CN=a'],
+  [{ 'peer-cert-allowed-cn': ['a', 'node1'] }, 'peer', 'CN=node1'],
+  [{ 'peer-cert-allowed-hostname': 'etcd.corp' }, 'peer', 'etcd.corp'],
+  [{ 'client-cert-allowed-hostname': 'app.corp' }, 'client', 'app.corp'],
+])('with %j, the %s certificate has %s', (settings, kind, name) => {
+  const of = sample({ settings, tls: { mode: 'mutual' } })
+  const request = leafRequests(of, new Map([['node1', host(of, 'node1')]])).find((each) => each.kind === kind)
+  expect([`CN=${request?.cn}`, ...(request?.dnsNames ?? [])]).toContain(name)
 })

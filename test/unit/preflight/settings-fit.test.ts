@@ -5,8 +5,6 @@ import type { ReachedHost } from '../../../src/observe/state.ts'
 import { errorsOf } from '../errors-of.ts'
 import { cluster, host } from '../observe/samples.ts'
 
-const mutual = { tls: { mode: 'mutual' } }
-
 /** What `up` says about node1. */
 function messages(of: Cluster, parts: Partial<ReachedHost> = {}): string[] {
   const hosts = new Map(
@@ -15,7 +13,7 @@ function messages(of: Cluster, parts: Partial<ReachedHost> = {}): string[] {
   const [node] = of.nodes
   const on = hosts.get('node1')
   if (node === undefined || on === undefined) throw new Error('no node1')
-  return errorsOf(settingsFitProblems(of, node, on, { hosts })).map(({ message }) => message)
+  return errorsOf(settingsFitProblems(of, node, on)).map(({ message }) => message)
 }
 
 const token = 'jwt,pub-key=/root/a.pem,priv-key=/etc/keys/b.pem,sign-method=RS256'
@@ -43,22 +41,6 @@ test.each<[string, Record<string, unknown>, Partial<ReachedHost>, string[]]>([
   ['a key that the running member uses', {}, running('ETCD_AUTH_TOKEN', token), []],
 ])('auth-token: %s', (_, parts, on, expected) => {
   expect(messages(cluster({ settings: { 'auth-token': token }, ...parts }), on)).toEqual(expected)
-})
-
-test.each<[string, string[], Record<string, unknown>, string[]]>([
-  [
-    'a name that no certificate has',
-    ['etcd.corp'],
-    {},
-    ['node2 would reject node1, whose certificate contains no name in peer-cert-allowed-hostname'],
-  ],
-  ['a name that all certificates have', ['etcd.corp'], { tls: { mode: 'mutual', sans: ['etcd.corp'] } }, []],
-  ['a name that a wildcard covers', ['etcd.corp'], { tls: { mode: 'mutual', sans: ['*.corp'] } }, []],
-  ['the names of all hosts', ['node1.corp', 'node2.corp', 'node3.corp'], {}, []],
-])('peer-cert-allowed-hostname: %s', (_, names, parts, expected) => {
-  expect(messages(cluster({ settings: { 'peer-cert-allowed-hostname': names }, ...mutual, ...parts }))).toEqual(
-    expected,
-  )
 })
 
 test.each<[string, string[]]>([
