@@ -194,6 +194,7 @@ export class ClusterPki {
 
 /** Whether a member or client could not connect with a certificate that another tool has issued. */
 function lacksNeeded(certificate: Certificate, { spare = [], ...wanted }: NamedRequest): boolean {
+  if (wanted.allowedCns?.includes(certificate.name.cn ?? '') === false) return true
   return [...wanted.dnsNames, ...wanted.ipAddresses].some(
     (name) => !namesHost(certificate, name) && !spare.includes(name),
   )
