@@ -8,6 +8,7 @@ import { readSettings } from '../../observe/found/settings.ts'
 import type { Certificate } from '../../pki/certificate.ts'
 import { namesHost } from '../../pki/names-host.ts'
 import type { Authority, Running } from './effects.ts'
+import { keepIpc } from './service-of.ts'
 import { versionOf, type SurveyedMember } from './survey.ts'
 
 export type ReadMember = SurveyedMember & { etcd: FoundEtcd }
@@ -55,7 +56,10 @@ export function runningLater(all: Cluster, node: Node, now: ReadMember, pki: Fut
     version,
     settings,
     account: `${service.user}:${service.group}`,
-    limits: [...dropIn, ...(gomaxprocs === undefined ? [] : [`Environment=GOMAXPROCS=${gomaxprocs}`])],
+    limits: [
+      ...dropIn.filter((line) => line !== keepIpc),
+      ...(gomaxprocs === undefined ? [] : [`Environment=GOMAXPROCS=${gomaxprocs}`]),
+    ],
     trusted: byPort(() => pki.trusted),
     // Both ports get one list. A revoked client was never a peer, so that changes nothing for peers.
     revoked: { client: pki.revoked, peer: pki.revoked.filter((serial) => ownPeers.has(serial)) },

@@ -15,7 +15,8 @@ export function serviceOf(cluster: string, etcds: readonly FoundEtcd[]): Service
   const [user = name, group = name] = keptAccount(etcds)
   const limits = (etcds[0]?.tuning ?? []).filter((line) => etcds.every(({ tuning }) => tuning.includes(line)))
   const threads = limits.flatMap((line) => /^Environment=GOMAXPROCS=(\d+)$/.exec(line)?.[1] ?? []).at(-1)
-  const dropIn = limits.filter((line) => dropInProblem(line) === undefined)
+  const isShared = [user, group].some((account) => !account.startsWith('etcd'))
+  const dropIn = [...limits.filter((line) => dropInProblem(line) === undefined), ...(isShared ? [keepIpc] : [])]
   return {
     name,
     user,
@@ -24,6 +25,9 @@ export function serviceOf(cluster: string, etcds: readonly FoundEtcd[]): Service
     ...(dropIn.length > 0 && { dropIn }),
   }
 }
+
+/** When the unit stops, systemd would remove the shared memory of its account, which may also run PostgreSQL. */
+export const keepIpc = 'RemoveIPC=no'
 
 /** Roles set the owner of the data at each run, so another account would lose it. A container's account means nothing on its host. */
 function keptAccount(etcds: readonly FoundEtcd[]): string[] {

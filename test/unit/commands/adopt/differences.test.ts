@@ -100,6 +100,11 @@ describe('converts with no difference', () => {
     expect(result).toMatchObject({ ...nothing, raw: { settings: { 'max-wals': 9 }, nodes: { s1: {} } } })
   })
 
+  test('an account that other programs share, whose shared memory must outlive the unit', async () => {
+    const service = { user: 'postgres', dropIn: ['RemoveIPC=no'] }
+    expect(await plain({}, { account: 'postgres:postgres' })).toMatchObject({ ...nothing, raw: { service } })
+  })
+
   test('empty flags', async () => {
     expect(await plain({ 'wal-dir': '', 'cipher-suites': '', 'cert-file': '' })).toMatchObject(nothing)
   })
