@@ -17,7 +17,7 @@ import type { Session } from '../session.ts'
 export type Tested = { host: string; path: string; local?: string } | { host: string; upload: FilePut['content'] }
 
 /** The host cannot run the test or compare the keys. The file may be good. */
-export class CannotTest extends DeployError {}
+class CannotTest extends DeployError {}
 
 /** Restores a snapshot into a throwaway etcd on a host, and compares all keys and values. Returns the result in words. */
 export async function testRestore(session: Session, tested: Tested): Promise<string> {
