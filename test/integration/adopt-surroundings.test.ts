@@ -9,6 +9,10 @@ import { expectDone, notesOf, problemText } from './support/run-events.ts'
 const host = 'node1'
 const yes = ['--yes', '--allow-downtime']
 const etcd = `/usr/local/bin/etcd ${singleMemberFlags(host)}`
+const previousUnit = {
+  service: `Type=notify\nUser=etcd\nRestart=always\nExecStart=${etcd}\nExecStop=/bin/sh -c 'echo $MAINPID >>/tmp/stopped'`,
+  install: 'WantedBy=multi-user.target\nAlias=store.service',
+}
 const idle = 'ExecStart=/bin/sleep infinity'
 const dependents = { requires: 'Requires', binds: 'BindsTo', part: 'PartOf', requisite: 'Requisite' }
 const tied = [...Object.keys(dependents), 'indirect', 'sidecar'].join(' ')
@@ -64,10 +68,7 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))(
     })
 
     test('a member is rolled back if a unit that was active has stopped, and that unit runs again', async () => {
-      await runUnit(host, 'etcd', {
-        service: `Type=notify\nUser=etcd\nRestart=always\nExecStart=${etcd}\nExecStop=/bin/sh -c 'echo $MAINPID >>/tmp/stopped'`,
-        install: 'WantedBy=multi-user.target\nAlias=store.service',
-      })
+      await runUnit(host, 'etcd', previousUnit)
       for (const [name, relation] of Object.entries(dependents))
         await runUnit(host, name, { unit: `${relation}=etcd.service\nAfter=etcd.service`, service: idle })
       await runUnit(host, 'indirect', { unit: 'Requires=store.service requires.service', service: idle })
@@ -129,6 +130,14 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))(
       expect(await processes(tied)).toBe(before)
       await reboot()
       expect(await hostOutput(host, 'pgrep -cx etcd; systemctl is-active etcd-main')).toMatch(/^1\nactive/)
+    })
+
+    test('the placeholder starts no second etcd if a playbook writes its file again', async () => {
+      await runUnit(host, 'etcd', previousUnit)
+      expect(await hostOutput(host, 'systemctl show etcd -p SubState -p NRestarts')).toMatch(
+        /NRestarts=0\s+SubState=exited/,
+      )
+      await untilSucceeds(host, `[ "$(systemctl is-active ${tied} | sort -u)" = active ]`)
     })
 
     test('adopt --revert refuses while a unit requires the new one', async () => {
