@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 
 import type { ExitCode } from '../errors.ts'
 import { abortable, noSnapshot, withHostOptions } from './command-options.ts'
+import type { ConsentOptions } from '../commands/adopt/consent.ts'
 import type { ReplaceOptions } from '../commands/member/replace.ts'
 import type { AbortOptions } from '../session/operation/abort.ts'
 import type { ChangeOptions, CommonOptions } from '../session/options.ts'
@@ -47,7 +48,13 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .argument('<node>', 'the member')
     .option('--with <address>', 'rebuild it on a new host at this address')
     .option('--no-snapshot', noSnapshot)
-    .action(async (name: string, options: ReplaceOptions) =>
-      end(await (await import('../commands/member/replace.ts')).memberReplace(name, options)),
-    )
+    .option('--allow-access-changes', 'before adopt --convert: accept that it admits other clients than the others do')
+    .action(async (name: string, options: ReplaceOptions & ConsentOptions) => {
+      const { memberReplace } = await import('../commands/member/replace.ts')
+      end(
+        await memberReplace(name, options, async (found) =>
+          (await import('../commands/adopt/replacement.ts')).confirmReplacement(found, name, options),
+        ),
+      )
+    })
 }

@@ -2,7 +2,7 @@ import type { Cluster, Node } from '../inventory/model.ts'
 import { layoutOf } from './layout.ts'
 import { proxyVariables } from './proxies.ts'
 import { managedHeader } from './unit.ts'
-import { clientUrls, localClientUrl } from './urls.ts'
+import { outsideClientUrls, localClientUrl } from './urls.ts'
 import { minorSeries } from './versions.ts'
 
 /**
@@ -11,7 +11,7 @@ import { minorSeries } from './versions.ts'
  */
 export function etcdctlWrapper(cluster: Cluster, node: Node): string {
   const at = layoutOf(cluster)
-  const all = cluster.nodes.flatMap((each) => clientUrls(cluster, each)).join(',')
+  const all = cluster.nodes.flatMap((each) => outsideClientUrls(cluster, each)).join(',')
   const certificates = cluster.tls.mode === 'off' ? '' : certificateLines(cluster)
   return `#!/bin/sh
 ${managedHeader(cluster)}

@@ -24,6 +24,12 @@ export function clientUrls(cluster: Cluster, node: Node): string[] {
   return node.client.advertise.map((address) => url(schemeAt(cluster, node, address), address, node.client.port))
 }
 
+/** The advertised URLs at which other hosts reach the member. Those on loopback count only if it has no others. */
+export function outsideClientUrls(cluster: Cluster, node: Node): string[] {
+  const advertise = node.client.advertise.filter((address) => !isLoopback(address) && address !== 'localhost')
+  return clientUrls(cluster, advertise.length === 0 ? node : { ...node, client: { ...node.client, advertise } })
+}
+
 /** Returns the URL for programs on the member's own host. */
 export function localClientUrl(cluster: Cluster, node: Node): string {
   return url(clientScheme(cluster), node.dialed ?? localClientAddress(node), node.client.port)

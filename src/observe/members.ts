@@ -1,7 +1,7 @@
 import { failuresSurvived, type Health, type Voter } from '../etcd/quorum.ts'
 import { envValues } from '../etcd/env-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
-import { clientUrls } from '../etcd/urls.ts'
+import { outsideClientUrls } from '../etcd/urls.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import type { EndpointStatus, MemberEntry } from '../etcd/etcdctl-output.ts'
 import { memberAccess } from './etcdctl-shell.ts'
@@ -173,7 +173,9 @@ function appliedBy({ raftAppliedIndex, raftIndex }: EndpointStatus): bigint {
 /** The arguments of read-member-arguments.sh. */
 export function memberArguments(cluster: Cluster, node: Node): string[] {
   const deadline = String(Math.ceil(node.timeouts.startMs / 1000))
-  const others = cluster.nodes.filter(({ name }) => name !== node.name).flatMap((other) => clientUrls(cluster, other))
+  const others = cluster.nodes
+    .filter(({ name }) => name !== node.name)
+    .flatMap((other) => outsideClientUrls(cluster, other))
   return [deadline, layoutOf(cluster).previousDir, others.join(','), ...memberAccess(cluster, node)]
 }
 

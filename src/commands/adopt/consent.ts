@@ -21,7 +21,7 @@ export async function askForConsent(
   const subjects = [...new Set(differences.flatMap(({ access, subject }) => (access === undefined ? [] : [subject])))]
   if (subjects.length === 0 || options.allowAccessChanges === true) return
   const message = `the conversion changes who may connect, or where (${subjects.join('; ')})`
-  const lacksKey = differences.some(({ after }) => after.includes(newCa))
+  const lacksKey = command.includes('--convert') && differences.some(({ after }) => after.includes(newCa))
   const next = [
     ...(lacksKey ? ['if you have the key of the CA, no new one is needed: add --ca-cert FILE --ca-key FILE'] : []),
     'to keep the present state, correct the inventory or the running members, if possible: docs/adopt.md#differences',

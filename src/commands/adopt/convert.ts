@@ -1,16 +1,15 @@
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import { refusalOn, warningOn, type Problem } from '../../engine/problem.ts'
 import { refusedError, usageError, type ExitCode } from '../../errors.ts'
-import { peerUrl } from '../../etcd/urls.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { starterText } from '../../etcd/found/member.ts'
-import type { Node, NodeName } from '../../inventory/model.ts'
+import type { NodeName } from '../../inventory/model.ts'
 import { revocationsOf } from '../../observe/found/admission.ts'
 import { tellV2Keys } from '../../observe/v2-keys.ts'
 import { crlTimes } from '../../pki/crl-times.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { findEtcd } from '../../session/adopt/find-etcd.ts'
-import { isHealthy, memberList, memberOfNode } from '../../observe/members.ts'
+import { isHealthy, memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { KeyPair } from '../../pki/ca.ts'
 import { readForeignCa } from '../../pki/read-foreign-ca.ts'
@@ -28,13 +27,11 @@ import { tellAfterwards } from './aftermath.ts'
 import { foundCa, importCertificates } from '../../session/adopt/import-certificates.ts'
 import { askForConsent, withAccepted, type ConsentOptions } from './consent.ts'
 import { accessOption, compareMembers, futurePki } from './differences.ts'
+import { obstaclesOf, pairsOf } from './found-members.ts'
 import { checkHosts, hostNotes } from './host-obstacles.ts'
 import { keepBinaries } from './keep-binaries.ts'
-import { obstaclesTo, type Obstacle } from './obstacles.ts'
 import { asksForUser, installRootCertificate } from './root-certificate.ts'
-import type { ReadMember } from './running.ts'
 import { securePeerUrl } from './secure-peer-url.ts'
-import type { Survey } from './survey.ts'
 import { refuseUnread } from './unread-hosts.ts'
 
 export interface ConvertOptions extends OperationOptions, ConsentOptions {
@@ -92,7 +89,7 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       ? [...seen.hosts.keys()].filter((name) => !etcds.has(name) && reached(seen, name) !== undefined)
       : []
   const all = new Map([...etcds, ...(await foundEtcds(session, others))])
-  const pairs = pairsOf(session, etcds, seen)
+  const pairs = pairsOf(cluster, etcds, seen)
   const pki = futurePki(cluster, [...all.values()], { store, hasKey: given !== undefined })
   const { differences, obstacles } = compareMembers(cluster, pairs, pki)
   const named = `etcd-deploy adopt --convert${namedInventory(options)}`
@@ -108,10 +105,8 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
     check: async () => [
       ...checkName(session, seen),
       ...checkHosts(cluster, etcds),
-      ...checkObstacles(
-        pairs.map(({ member }) => member),
-        obstacles,
-        seen,
+      ...[...obstaclesOf(cluster, etcds, seen), ...obstacles].flatMap(({ member, message, next }) =>
+        refusalOn(member, { message, next }),
       ),
       ...(await checkHealth(session, seen, own !== undefined)),
     ],
@@ -187,35 +182,6 @@ function checkName({ cluster }: Session, seen: ObservedState): Problem[] {
           next: `set another name in the inventory: service: { name: 'etcd-${cluster.name}' }`,
         })
       : [],
-  )
-}
-
-function pairsOf(
-  { cluster }: Session,
-  etcds: ReadonlyMap<NodeName, FoundEtcd>,
-  seen: ObservedState,
-): { node: Node; member: ReadMember }[] {
-  return [...etcds].flatMap(([name, etcd]) => {
-    const node = cluster.nodes.find((each) => each.name === name)
-    if (node === undefined) return []
-    // A member that rejects etcdctl tells no member list, but its obstacles may be the reason.
-    const urls = (flag: string): string[] => etcd.settings[flag]?.split(',') ?? []
-    const entry = memberOfNode(cluster, name, seen) ?? {
-      id: 'ID',
-      name,
-      peerUrls: [peerUrl(cluster, node)],
-      clientUrls: urls('advertise-client-urls'),
-      isLearner: false,
-    }
-    const status = reached(seen, name)?.etcd?.status
-    return [{ node, member: { entry, address: node.ssh.host, etcd, status, error: undefined } }]
-  })
-}
-
-function checkObstacles(members: readonly ReadMember[], unkept: readonly Obstacle[], seen: ObservedState): Problem[] {
-  const survey: Survey = { clusterId: '', members, isAuthOn: asksForUser(seen), v2Keys: [], besides: [] }
-  return [...obstaclesTo(survey, new Date()), ...unkept].flatMap(({ member, message, next }) =>
-    refusalOn(member, { message, next }),
   )
 }
 

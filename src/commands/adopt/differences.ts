@@ -72,12 +72,12 @@ export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison
   )
 }
 
-/** etcd reads its file only when it starts, so the running member may have other settings than the file shows. */
+/** etcd reads these files only when it starts, so the running member may have other settings and CAs than they show. */
 function editedFile({ name }: Node, { configAgeS, upS }: FoundEtcd): Difference[] {
   // Both times are rounded to seconds.
   if (configAgeS === undefined || configAgeS >= upS - 2) return []
   const [now, after] = ['as at the last start', 'with the edits since then']
-  return [{ member: name, subject: 'configuration file', now, after, access: 'other' }]
+  return [{ member: name, subject: 'configuration or CA file', now, after, access: 'other' }]
 }
 
 export const ignoredNow = 'ignored by etcd'

@@ -5,6 +5,7 @@ import { placeIn, placeText } from '../../etcd/urls.ts'
 import { demandsCertificate, type Port } from '../../observe/found/admission.ts'
 import { clientCommonNames } from '../../observe/found/config-file.ts'
 import type { FoundSettings } from '../../observe/found/settings.ts'
+import { isNetworkFilter } from './service-of.ts'
 import type { Certificate } from '../../pki/certificate.ts'
 
 /** A member as it runs now, or as it will run after the conversion. */
@@ -16,6 +17,8 @@ export interface Running {
   account: string
   /** Lines of its unit that limit it. */
   limits: readonly string[]
+  /** The names of its variables that set a proxy. */
+  proxies: readonly string[]
   trusted: Record<Port, readonly Authority[]>
   /** Serial numbers. */
   revoked: Record<Port, readonly string[]>
@@ -37,7 +40,7 @@ export interface Effect {
 export function effectsOf(member: Running): ReadonlyMap<string, Effect> {
   const { settings, version, account, limits } = member
   const names = Object.keys(settings).filter((name) => !isCovered(name, version))
-  const firewall = limits.filter((line) => /^(IP|RestrictNetwork)/.test(line))
+  const firewall = limits.filter(isNetworkFilter)
   return new Map<string, Effect>([
     ['release', effect(version)],
     ['name', effect(valueOf(member, 'name'))],
@@ -45,6 +48,7 @@ export function effectsOf(member: Running): ReadonlyMap<string, Effect> {
     ['data directory', effect(valueOf(member, 'data-dir'))],
     ['directory of the log (WAL)', effect(valueOf(member, 'wal-dir'))],
     ['limits of the unit', effect(listed(limits.filter((line) => !firewall.includes(line))))],
+    ['proxy', effect(listed(member.proxies))],
     ['addresses that the unit admits', effect(listed(firewall), 'other')],
     ...(['client', 'peer', 'metrics'] as const).map((kind): [string, Effect] => [
       `${kind} sockets`,

@@ -16,7 +16,11 @@ export function nodeOf({ entry, address: ssh, etcd }: SurveyedMember): Raw {
   const address = usable(peer.address, ssh)
   const clients = entry.clientUrls.flatMap((url) => (url.startsWith('http') ? (placeIn(url) ?? []) : []))
   const reachable = address === 'localhost' || isLoopback(address) ? ssh : address
-  const advertise = [...new Set(clients.map((each) => usable(each.address, reachable)))]
+  const isLocal = (host: string): number => Number(host === 'localhost' || isLoopback(host))
+  // Settings for clients use the first one.
+  const advertise = [...new Set(clients.map((each) => usable(each.address, reachable)))].toSorted(
+    (a, b) => isLocal(a) - isLocal(b),
+  )
   const port = clientPort(clients, etcd)
   const own = { ...listeners(etcd, 'peer', address), ...(peer.port === 2380 ? {} : { port: peer.port }) }
   const client = {

@@ -13,9 +13,13 @@ export interface Obstacle {
   next: string
 }
 
-export function obstaclesTo(survey: Survey, now: Date): Obstacle[] {
+export function obstaclesTo(
+  survey: Survey,
+  now: Date,
+  isMeant: (member: SurveyedMember) => boolean = () => true,
+): Obstacle[] {
   return [
-    ...survey.members.flatMap((member) => ofMember(member, survey, now)),
+    ...survey.members.filter(isMeant).flatMap((member) => ofMember(member, survey, now)),
     ...hostObstacles(survey),
     ...ofCluster(survey),
   ]

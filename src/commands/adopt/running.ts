@@ -1,11 +1,11 @@
 import { leafNames } from '../../desired/certificate-requests.ts'
 import { memberEnv } from '../../etcd/member-env.ts'
+import { proxyVariables } from '../../etcd/proxies.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
-import { revokedAt, trustedAt, type Port } from '../../observe/found/admission.ts'
-import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
+import { chainOf, revokedAt, trustedAt, type Port } from '../../observe/found/admission.ts'
+import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { readSettings } from '../../observe/found/settings.ts'
-import type { Certificate } from '../../pki/certificate.ts'
 import { namesHost } from '../../pki/names-host.ts'
 import type { Authority, Running } from './effects.ts'
 import { keepIpc } from './service-of.ts'
@@ -34,6 +34,7 @@ export function runningNow(member: ReadMember): Running {
     },
     account,
     limits: tuning,
+    proxies: etcd.proxies ?? [],
     trusted: byPort((port) => trustedAt(etcd, port)),
     revoked: byPort((port) => revokedAt(etcd, port)?.map(({ serial }) => serial) ?? []),
     presents: byPort((port) => {
@@ -60,6 +61,7 @@ export function runningLater(all: Cluster, node: Node, now: ReadMember, pki: Fut
       ...dropIn.filter((line) => line !== keepIpc),
       ...(gomaxprocs === undefined ? [] : [`Environment=GOMAXPROCS=${gomaxprocs}`]),
     ],
+    proxies: proxyVariables.filter((name) => !/^no_/i.test(name) && dropIn.some((line) => line.includes(`${name}=`))),
     trusted: byPort(() => pki.trusted),
     // Both ports get one list. A revoked client was never a peer, so that changes nothing for peers.
     revoked: { client: pki.revoked, peer: pki.revoked.filter((serial) => ownPeers.has(serial)) },
@@ -73,10 +75,6 @@ export function runningLater(all: Cluster, node: Node, now: ReadMember, pki: Fut
 }
 
 const present = 'the present one'
-
-function chainOf(etcd: FoundEtcd, port: Port): readonly Certificate[] {
-  return certificateAt(etcd, fileOf(etcd, port === 'peer' ? 'peer-cert-file' : 'cert-file'))?.chain ?? []
-}
 
 function byPort<T>(of: (port: Port) => T): Record<Port, T> {
   return { client: of('client'), peer: of('peer') }

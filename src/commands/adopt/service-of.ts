@@ -29,6 +29,11 @@ export function serviceOf(cluster: string, etcds: readonly FoundEtcd[]): Service
 /** When the unit stops, systemd would remove the shared memory of its account, which may also run PostgreSQL. */
 export const keepIpc = 'RemoveIPC=no'
 
+/** Whether a line of a unit limits who may connect. */
+export function isNetworkFilter(line: string): boolean {
+  return /^(IP|RestrictNetwork)/.test(line)
+}
+
 /** Roles set the owner of the data at each run, so another account would lose it. A container's account means nothing on its host. */
 function keptAccount(etcds: readonly FoundEtcd[]): string[] {
   const [account = '', ...others] = new Set(etcds.map((etcd) => etcd.account))

@@ -1,10 +1,12 @@
+import { dirname } from 'node:path/posix'
 import { flagIn } from '../../etcd/flag-defaults.ts'
 import { readValue } from '../../etcd/setting-values.ts'
+import { hiddenBy } from '../../etcd/sandbox.ts'
 import { peerUrl } from '../../etcd/urls.ts'
 import { atLeast, sameSeries } from '../../etcd/versions.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
-import { leafOf, revokedAt } from '../../observe/found/admission.ts'
+import { issuerOf, leafOf, revokedAt } from '../../observe/found/admission.ts'
 import { advertised, flagEffect } from './effects.ts'
 import type { Obstacle } from './obstacles.ts'
 import type { ReadMember } from './running.ts'
@@ -14,8 +16,8 @@ type Unkept = Omit<Obstacle, 'member'>
 
 /** The differences to which a user cannot simply consent, because the member would lose its data, its peers or an unknown protection. */
 export function unkeptSettings(cluster: Cluster, node: Node, member: ReadMember): Obstacle[] {
-  const all = [release, directories, peerAddress, values, files, outgoingCertificate].flatMap((find) =>
-    find(member, cluster, node),
+  const all = [release, directories, peerAddress, values, files, outgoingCertificate, unknownIssuer, tokenKeys].flatMap(
+    (find) => find(member, cluster, node),
   )
   return all.map((each) => ({ member: member.entry.name || member.entry.id, ...each }))
 }
@@ -102,6 +104,35 @@ function outgoingCertificate({ etcd }: ReadMember): Unkept[] {
       message:
         'it connects to its peers with a certificate of its own (peer-client-cert-file), but etcd-deploy has one for both directions',
       next: 'replace peer-cert-file by a certificate with the usages serverAuth and clientAuth; etcd reads it without a restart',
+    },
+  ]
+}
+
+/** Without the CA, the conversion would create another one, which no client trusts. */
+export function unknownIssuer({ etcd }: ReadMember, { tls }: Cluster): Unkept[] {
+  const server = leafOf(etcd, 'client')
+  if (tls.mode === 'off' || server === undefined || issuerOf(etcd) !== undefined) return []
+  return [
+    {
+      message: `the CA of its server certificate, "${server.issuer}", was not found on its host`,
+      next: `put the certificate of that CA, in a file of its own, into ${dirname(etcd.settings['cert-file'] ?? '')} on each host`,
+    },
+  ]
+}
+
+/** The unit has another working directory, and hides some directories of the host. */
+function tokenKeys(_: ReadMember, { service }: Cluster, { settings }: Node): Unkept[] {
+  const keys = [...(settings['auth-token'] ?? '').matchAll(/(?:pub|priv)-key=([^,]+)/g)].map(([, file = '']) => file)
+  const isHidden = (file: string): boolean => {
+    const line = hiddenBy(file)
+    return line !== undefined && !service.dropIn.some((each) => each.startsWith(`${line}=`))
+  }
+  const lost = keys.filter((file) => !file.startsWith('/') || isHidden(file))
+  if (lost.length === 0) return []
+  return [
+    {
+      message: `it reads ${lost.join(' and ')} for auth-token, which the unit of etcd-deploy could not read there`,
+      next: `copy the keys to /etc/etcd-keys on each host, readable by ${service.user}, and set their paths in auth-token in the inventory`,
     },
   ]
 }

@@ -22,6 +22,7 @@ function remove(raw: Raw, path: Problem['path']): boolean {
   const keys = path.map(String)
   const [top = '', node = '', key = ''] = keys
   if (top === 'version' && raw['version'] !== oldestRelease) return Reflect.set(raw, 'version', oldestRelease)
+  if (top === 'nodes' && keys.includes('address') && removeAt(raw, ['tls', 'ipAddresses'])) return true
   // Two members on one host, or at one address: the first one leads to the cluster.
   if (top === 'nodes' && ['address', 'ssh'].includes(key))
     return Object.keys(at(raw, ['nodes'])).length > 1 && removeAt(raw, [top, node])

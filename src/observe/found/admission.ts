@@ -69,5 +69,10 @@ export function issuerOf(etcd: FoundEtcd): Certificate | undefined {
 
 /** The certificate that a port presents. */
 export function leafOf(etcd: FoundEtcd, port: Port): Certificate | undefined {
-  return certificateAt(etcd, fileOf(etcd, port === 'peer' ? 'peer-cert-file' : 'cert-file'))?.chain[0]
+  return chainOf(etcd, port)[0]
+}
+
+/** That certificate, and those that the port sends with it. */
+export function chainOf(etcd: FoundEtcd, port: Port): readonly Certificate[] {
+  return certificateAt(etcd, fileOf(etcd, port === 'peer' ? 'peer-cert-file' : 'cert-file'))?.chain ?? []
 }

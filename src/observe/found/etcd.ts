@@ -24,8 +24,12 @@ export interface CertificateFile {
 }
 
 export async function foundEtcd(process: FoundProcess): Promise<FoundEtcd> {
-  const settings = await settingsOf(process)
-  const { 'data-dir': data = `${settings['name'] ?? 'default'}.etcd`, 'wal-dir': wal } = settings
+  const { 'wal-dir': named, ...others } = await settingsOf(process)
+  const { 'data-dir': data = `${others['name'] ?? 'default'}.etcd` } = others
+  // Some roles write the default out.
+  const wal =
+    named === undefined || absolute(process, named) === absolute(process, `${data}/member/wal`) ? undefined : named
+  const settings = wal === undefined ? others : { ...others, 'wal-dir': wal }
   return {
     ...process,
     settings,

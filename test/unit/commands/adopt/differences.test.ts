@@ -105,6 +105,18 @@ describe('converts with no difference', () => {
     expect(await plain({}, { account: 'postgres:postgres' })).toMatchObject({ ...nothing, raw: { service } })
   })
 
+  test('the default directory of the log, written out', async () => {
+    expect(await plain({ 'wal-dir': '/var/lib/etcd/member/wal/' })).toMatchObject(nothing)
+  })
+
+  test('a certificate with names only, and a peer URL on loopback', async () => {
+    const urls = {
+      'initial-advertise-peer-urls': 'https://127.0.0.1:2380',
+      'advertise-client-urls': 'https://etcd.corp:2379',
+    }
+    expect(await secured(urls, await tlsFiles(ca, ['etcd.corp', '127.0.0.1']))).toMatchObject(nothing)
+  })
+
   test('empty flags', async () => {
     expect(await plain({ 'wal-dir': '', 'cipher-suites': '', 'cert-file': '' })).toMatchObject(nothing)
   })
@@ -130,7 +142,8 @@ describe('lists a difference', () => {
     ['account', false, () => plain({}, { isAccountTransient: true })],
     ['unsafe-no-fsync', false, () => plain({ 'unsafe-no-fsync': 'true' })],
     ['ETCD_ROOT_PASSWORD', false, () => plain({}, { environment: ['ETCD_ROOT_PASSWORD=hunter2'] })],
-    ['configuration file', true, () => plain({}, { arguments: [], config: inFile(''), configAgeS: 10, upS: 60 })],
+    ['proxy', false, () => plain({}, { proxies: ['HTTPS_PROXY'] })],
+    ['configuration or CA file', true, () => plain({}, { arguments: [], config: inFile(''), configAgeS: 10, upS: 60 })],
     ['vendor-password', true, () => plain({ 'vendor-password': 'hunter2' })],
     ['advertised client URLs', true, () => plain({ 'advertise-client-urls': 'http://0.0.0.0:2379' })],
     ['client sockets', true, () => plain({ 'listen-client-urls': 'http://10.0.0.1:2379,unix:///run/etcd.sock' })],
@@ -165,6 +178,7 @@ test.each<[RegExp, Flags]>([
   [/its data is in \/srv\/my etcd, where/, { 'data-dir': '/srv/my etcd' }],
   [/its log \(WAL\) is in \/tmp\/wal/, { 'wal-dir': '/tmp/wal' }],
   [/know it as http:\/\/0.0.0.0:2380/, { 'initial-advertise-peer-urls': 'http://0.0.0.0:2380' }],
+  [/reads \/root\/a and b for auth-token/, { 'auth-token': 'jwt,pub-key=/root/a,priv-key=b,sign-method=RS256' }],
   [/a value of quota-backend-bytes/, { 'quota-backend-bytes': '-1' }],
   [/revocation list \/gone cannot be read/, { 'client-crl-file': '/gone' }],
   [/configuration file is missing/, { 'config-file': '/gone' }],
@@ -238,4 +252,9 @@ test('the table stays narrow', async () => {
   const lines = differenceLines([...differences, ...differences.map((each) => ({ ...each, member: 's2' }))], 2)
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(116)
   expect(lines).toContainEqual(expect.stringMatching(/^ {2}all +clients need \(!\) .* also a new CA$/))
+})
+
+test('a server certificate whose CA is not on the host is an obstacle', async () => {
+  const { obstacles } = await secured({}, { certificates: files.certificates.slice(1) })
+  expect(obstacles.map(({ message }) => message)).toEqual([expect.stringContaining('was not found on its host')])
 })
