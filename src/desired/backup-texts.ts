@@ -3,7 +3,7 @@ import { copyPaths } from '../inventory/backup-rules.ts'
 import { shellFile } from '../shell-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { managedHeader } from '../etcd/unit.ts'
-import { clientUrls, localClientUrl } from '../etcd/urls.ts'
+import { outsideClientUrls, localClientUrl } from '../etcd/urls.ts'
 
 /** The script of the job, the same on all hosts. */
 export function backupJob(cluster: Cluster): string {
@@ -30,7 +30,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
   // Each host begins with the next member, so that no member serves all backups.
   const place = nodes.findIndex((each) => each.name === node.name)
   const others = [...nodes.slice(place + 1), ...nodes.slice(0, place)].flatMap((other) =>
-    clientUrls(cluster, other)
+    outsideClientUrls(cluster, other)
       .slice(0, 1)
       .map((url) => `${other.name}=${url}`),
   )

@@ -3,6 +3,7 @@ import { starterText } from '../../etcd/found/member.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
+import { isNetworkFilter } from './service-of.ts'
 import type { Survey } from './survey.ts'
 import { tlsObstacles } from './tls-obstacles.ts'
 
@@ -21,7 +22,7 @@ export function hostObstacles({ members }: Survey): Obstacle[] {
 /** Without the network filters of the previous unit, more machines could connect to the member. */
 export function checkHosts({ service }: Cluster, etcds: ReadonlyMap<NodeName, FoundEtcd>): Problem[] {
   return [...etcds].flatMap(([name, { tuning }]) => {
-    const lost = tuning.filter((line) => /^(IP|RestrictNetwork)/.test(line) && !service.dropIn.includes(line))
+    const lost = tuning.filter((line) => isNetworkFilter(line) && !service.dropIn.includes(line))
     if (lost.length === 0) return []
     return refusalOn(name, {
       message: `its unit limits who may connect, and the new unit would not have ${lost.join(', ')}`,

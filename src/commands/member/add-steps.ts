@@ -1,5 +1,5 @@
 import { nextWave } from '../../engine/plan.ts'
-import { clientUrls, peerUrl } from '../../etcd/urls.ts'
+import { outsideClientUrls, peerUrl } from '../../etcd/urls.ts'
 import { minorSeries } from '../../etcd/versions.ts'
 import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -119,7 +119,7 @@ export const promote: EtcdStep = {
     const { cluster } = want
     const [node, healthy, entry] = [newMember(want), healthyNode(want, seen), entryOf(want, seen)]
     if (node === undefined || healthy === undefined || entry?.isLearner !== true) return []
-    const [url = ''] = clientUrls(cluster, node)
+    const [url = ''] = outsideClientUrls(cluster, node)
     const change: EtcdChange = {
       host: healthy.name,
       what: `make ${node.name} a voter once it has caught up`,

@@ -14,7 +14,7 @@ import { checkMoves } from '../../preflight/addresses/new.ts'
 import { recordPath } from '../../preflight/operation/unfinished.ts'
 import { memberNamed } from '../../preflight/removed-member.ts'
 import { notConfirmed } from '../../session/confirm.ts'
-import { duringAdoption } from '../../session/adopt/during-adoption.ts'
+import { duringAdoption, type ConfirmFound } from '../../session/adopt/during-adoption.ts'
 import { editMoves, refuseUnsayable, takeMovesBack } from '../../session/inventory/edit-addresses.ts'
 import { nodeNamed } from '../../session/inventory/find-node.ts'
 import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
@@ -39,7 +39,7 @@ export interface ReplaceOptions extends OperationOptions {
 const operationName = 'member replace'
 
 /** Replaces a dead, wiped or damaged member: removes it from the cluster, then adds it again as a new one. */
-export function memberReplace(name: string, options: ReplaceOptions): Promise<ExitCode> {
+export function memberReplace(name: string, options: ReplaceOptions, confirmFound?: ConfirmFound): Promise<ExitCode> {
   const reachAlso = async (cluster: Cluster) => {
     if (options.abort === true) return new Map()
     const recorded = await readOperation(recordPath(cluster))
@@ -50,7 +50,7 @@ export function memberReplace(name: string, options: ReplaceOptions): Promise<Ex
     return new Map(move === undefined ? [] : [[name, [placeAfter(node.ssh, move)]]])
   }
   const work = async (whole: Session): Promise<ExitCode> => {
-    const session = await duringAdoption(whole)
+    const session = await duringAdoption(whole, options.abort === true ? undefined : confirmFound)
     return runOperation(session, options, {
       name: operationName,
       isMeant: ({ args }) => args['node'] === name,

@@ -1,4 +1,4 @@
-import { clientUrls, isLoopback, isWildcard, placeIn, placeText } from '../../etcd/urls.ts'
+import { outsideClientUrls, isLoopback, isWildcard, placeIn, placeText } from '../../etcd/urls.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 
 export interface Target {
@@ -26,7 +26,7 @@ export function targetOf(cluster: Cluster, node: Node): Target {
     const host = isWildcard(place.address) ? own : place.address
     return url.startsWith('https:') && !certified.includes(host) ? [] : [target(url, host, place.port)]
   })
-  return reachable[0] ?? target(clientUrls(cluster, node)[0] ?? '', own, client.port)
+  return reachable[0] ?? target(outsideClientUrls(cluster, node)[0] ?? '', own, client.port)
 }
 
 export interface TlsFiles {

@@ -80,6 +80,9 @@ for pid in $(candidates | sort -un); do
   encoded arguments <"$process/cmdline"
   environment | grep '^ETCD_' | encoded environment || :
   environment | sed -nE 's/^GO(MAXPROCS|GC|MEMLIMIT)=./tuning Environment=&/p'
+  # A container's paths mean nothing on the host. The URL of a proxy may contain a password.
+  [ "$root" ] || environment | sed -nE 's/^(GODEBUG|SSL_CERT_(FILE|DIR))=[^ "%]+$/tuning Environment=&/p'
+  environment | sed -nE 's/^((HTTPS?|ALL)_PROXY|(https?|all)_proxy)=..*/proxy \1/p'
   echo "cgroup $control"
   case ${control##*/} in
   *.service) [ -z "$own_unit" ] || unit_facts "$own_unit" "$control" ;;
@@ -113,6 +116,10 @@ for pid in $(candidates | sort -un); do
   # The container has its own etcdctl; those of the host may be scripts.
   for tool in "$root$(dirname -- "$program")" "$root/usr/local/bin" "$root/usr/bin" /usr/local/bin /usr/bin /opt/etcd/bin /opt/bin /usr/local/etcd/bin /usr/local/sbin /usr/sbin; do
     if [ -x "$tool/etcdctl" ] && head -c 4 "$tool/etcdctl" | grep -q ELF; then echo "etcdctl $tool/etcdctl"; break; fi
+  done
+  # Like its configuration file, etcd reads its CAs only when it starts.
+  values_of ca-file | while read -r file; do
+    if [ "$file" ] && edited=$(stat -Lc %Y "$root$(absolute "$file")" 2>/dev/null); then echo "config-age $(($(date +%s) - edited))"; fi
   done
   values_of crl-file | sort -u | while read -r list; do
     file=$root$(absolute "$list")

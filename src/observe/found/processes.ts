@@ -27,8 +27,10 @@ export interface FoundProcess {
   tuning: readonly string[]
   /** The text of its configuration file. */
   config: string | undefined
-  /** Seconds since that file was last written. */
+  /** Seconds since that file or a file of its CAs was last written. */
   configAgeS?: number | undefined
+  /** The names of its variables that set a proxy. */
+  proxies?: readonly string[]
   starter: Starter
   /** Its database was deleted while it runs. */
   isDeleted: boolean
@@ -92,7 +94,10 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
       .filter((line) => line !== ''),
     tuning: all('tuning'),
     config: config === '' ? undefined : withoutUtf16(Buffer.from(config, 'base64')).toString(),
-    configAgeS: all('config-age').map(Number)[0],
+    configAgeS: all('config-age')
+      .map(Number)
+      .toSorted((a, b) => a - b)[0],
+    proxies: all('proxy'),
     starter: starterOf(one, all),
     isDeleted: one('deleted') === 'yes',
     etcdctl: all('etcdctl')[0],
