@@ -21,8 +21,8 @@ export interface DeliveryPlan {
   unread: DeployError[]
   /** Directories with files that must not be replaced. */
   refused: DeployError[]
-  /** Markers of a release that did not record the command. It is taken to be the present one, so that an update restarts no program. */
-  unrecorded: Pick<DeliveryChange, 'host' | 'script'>[]
+  /** Markers of a release that did not record the command. The present one is recorded without a run, so that an update restarts no program. */
+  unrecorded: Pick<DeliveryChange, 'delivery' | 'script'>[]
 }
 
 /** A revoked client gets no files until `certs issue` has given it a new certificate. */
@@ -48,8 +48,14 @@ export function compareDeliveries(
     if (foreign !== undefined) plan.refused.push(foreign)
     else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
     else if (delivery.reloadWith !== undefined && seen.reloadedWith === undefined) {
-      const args = [delivery.directory, delivery.client, checksumOf(files), commandSum(delivery.reloadWith)]
-      plan.unrecorded.push({ host: delivery.machine.name, script: { text: recordCommand, args } })
+      const args = [
+        delivery.directory,
+        delivery.client,
+        checksumOf(files),
+        commandSum(delivery.reloadWith),
+        delivery.reloadWith[0] ?? '',
+      ]
+      plan.unrecorded.push({ delivery, script: { text: recordCommand, args } })
     }
   }
   return plan

@@ -2,7 +2,7 @@ import { apply } from '../../engine/apply.ts'
 import type { Emit } from '../../engine/events.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { refuse } from '../../engine/refuse.ts'
-import { combineErrors, exitCode, type DeployError } from '../../errors.ts'
+import { combineErrors, DeployError, exitCode } from '../../errors.ts'
 import type { Delivery } from '../../inventory/model.ts'
 import { newestOf } from '../../pki/client-files.ts'
 import { openPki } from '../../pki/open.ts'
@@ -61,7 +61,7 @@ export async function deliverCertificates(
       }
       failed.push(...(await apply(applier, wave, index + 1)).failures)
     }
-    await recordCommands(applier, plan.unrecorded)
+    failed.push(...(await recordCommands(applier, plan.unrecorded)))
     return { unread: plan.unread, failures: failed, notReloaded: skipped }
   })
   // A machine whose host key is refused has answered.
@@ -92,13 +92,39 @@ export async function refuseUndeliverable(session: Session, options: DeliveryOpt
   )
 }
 
-/** Prints nothing, as no program is affected. After a failure, the next run tries again. */
+/** Warns once that the command was not run. Returns an error for each machine that lacks its program. */
 async function recordCommands(
-  { connections, signal }: Pick<Session, 'connections' | 'signal'>,
+  { connections, signal, emit }: Pick<Session, 'connections' | 'signal' | 'emit'>,
   unrecorded: DeliveryPlan['unrecorded'],
-): Promise<void> {
+): Promise<DeployError[]> {
   const options = { what: 'record reloadWith', signal, timeoutMs: 10_000 }
-  await Promise.allSettled(unrecorded.map(({ host, script }) => hostOf(connections, host).run([script], options)))
+  const errors = unrecorded.map(async ({ delivery: { client, machine, directory }, script }) => {
+    const host = machine.name
+    // After a lost connection, the next run tries again.
+    const result = await hostOf(connections, host)
+      .run([script], options)
+      .catch(() => undefined)
+    if (result === undefined) return []
+    if (result.blocks[0]?.code !== 0) {
+      const next = `fix this error on the machine, or correct tls.clients.${client}.deliver.reloadWith`
+      return [
+        new DeployError({
+          host,
+          message: `reloadWith of ${client} cannot be checked`,
+          answered: result.stderr.trim(),
+          next,
+        }),
+      ]
+    }
+    emit({
+      type: 'warning',
+      host,
+      message: `reloadWith of ${client} was not tried: an earlier etcd-deploy has not recorded which command it ran`,
+      next: [`if you have changed it since, delete ${directory}/.${client}.reloaded, and run the same command again`],
+    })
+    return []
+  })
+  return (await Promise.all(errors)).flat()
 }
 
 /** Returns the changes that `deliverCertificates` would apply. `reissued`: the clients that get a new certificate before. */

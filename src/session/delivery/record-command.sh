@@ -1,4 +1,6 @@
-# Adds the checksum of reloadWith to a marker of a release that recorded only the files. Arguments: directory, client, both checksums.
+# Adds the checksum of reloadWith to a marker of a release that recorded only the files. Fails if its program does not exist.
+# Arguments: directory, client, both checksums, the program.
+command -v "$5" >/dev/null || { echo "$5: not found" >&2; exit 70; }
 marker=$1/.$2.reloaded
 exec 7>>/run/etcd-deploy-clients.lock
 flock -n 7 || exit 0

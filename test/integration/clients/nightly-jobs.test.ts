@@ -47,7 +47,12 @@ describe.runIf(isIncluded('nightly jobs'))('deliveries and a CA rotation', { tim
     deliver()
     await expectDone(site.run('up'))
     await hostOutput('node4', 'sed -i 2d /etc/app/.app.reloaded')
-    expect(summaryOf(await site.run('up')).changed).toEqual([])
+    deliver(['systemctll'])
+    expect(problemText(await site.run('up'))).toMatch(/reloadWith of app cannot be checked\s+systemctll: not found/)
+    deliver()
+    expect(eventsOf(await site.run('up'), 'warning')).toContainEqual(
+      expect.objectContaining({ host: outside, message: expect.stringContaining('was not tried') }),
+    )
     expect(await reloads()).toBe(1)
     deliver(['systemctll', 'reload', 'app'])
     expect((await site.run('plan')).stdout).toContain('reloadWith has changed')
