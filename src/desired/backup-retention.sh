@@ -56,15 +56,16 @@ mark_drop() { # directory of one cluster
 # newest good one and the newest one before a drop of keys always stay.
 expendable() {
   for of_cluster in "$directory"/*; do
-    newest=$(newest_good "$of_cluster") tested=$(last_tested "$of_cluster") held=''
+    newest=$(newest_good "$of_cluster") tested=$(last_tested "$of_cluster") held='' owner=''
+    # Another cluster may use the same directory, and earlier releases did not record the name.
+    if [ "$of_cluster" = "$folder" ] || grep -qsxF "cluster=$cluster" "$of_cluster"/*.info; then owner=$cluster; fi
     for each in $(by_date "$of_cluster"); do
       read_info "$of_cluster/$each"
       rank=1
       if ! is_good; then rank=0
       elif [ "$i_kept" ] && is_future "$i_kept"; then rank=2; [ "$held" ] || { held=yes; continue; }
       elif [ "$each" = "$tested" ]; then rank=2; fi
-      # Another cluster may use the same directory.
-      if [ "$each" != "${newest:=$each}" ] && [ "${i_cluster:-$cluster}" = "$cluster" ]; then echo "$rank $each $of_cluster/$each"; fi
+      if [ "$each" != "${newest:=$each}" ] && [ "${i_cluster:-$owner}" = "$cluster" ]; then echo "$rank $each $of_cluster/$each"; fi
     done
   done | sort | cut -d ' ' -f 3
 }

@@ -100,5 +100,5 @@ began=$(date +%s)
 restore "$file" || blame 'it cannot be restored'
 start $((800 + patience)) || blame 'etcd does not start with it'
 compare
-record "${file%.db}" "tested=$(utc now)" ${i_failed:+failed=}
+record "${file%.db}" "tested=$(utc now)" all_keys=compared ${i_failed:+failed=}
 echo "tested ${file##*/}: restored in $seconds s, ${keys:-0} keys, revision $revision; compared all keys and values${i_v2:+; $v2_remark}"

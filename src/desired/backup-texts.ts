@@ -107,6 +107,8 @@ export function backupService(cluster: HostCluster): string {
     '# A copy that hangs must not prevent the next backups.',
     `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS))}s`,
     ...protection,
+    // A copy in a private /tmp would vanish with the run.
+    `PrivateTmp=${copyWith?.some((word) => /(?<![\w/.-])(\/var)?\/tmp(?![\w.-])/.test(word)) === true ? 'no' : 'yes'}`,
   ])
 }
 
@@ -118,6 +120,7 @@ export function testService(cluster: Cluster): string {
     '# The member needs the memory of the host more than this test.',
     'MemoryMax=50%',
     'OOMScoreAdjust=1000',
+    'PrivateTmp=yes',
     'ProtectSystem=strict',
   ])
 }
@@ -147,7 +150,6 @@ CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_CHOWN CAP_FOWNER
 ReadWritePaths=${backup?.directory ?? ''}
 ReadWritePaths=-${backup?.metricsDirectory ?? ''}
 ProtectHome=yes
-PrivateTmp=yes
 PrivateDevices=yes
 ProtectKernelTunables=yes
 ProtectKernelModules=yes

@@ -31,7 +31,7 @@ export function backupWarnings({ backup, nodes = {} }: Partly<Inventory>): strin
       : []
   const words = backup.copyWith.filter((word) => word !== undefined)
   return copyPaths(words).flatMap((path) => {
-    const hidden = ['/home', '/root', '/tmp', '/var/tmp'].find((folder) => isWithin(path, folder))
+    const hidden = ['/home', '/root'].find((folder) => isWithin(path, folder))
     return hidden === undefined
       ? []
       : `backup.copyWith: the sandbox of the job hides ${hidden} of the host, and so ${path}: use another directory, such as one in /mnt`

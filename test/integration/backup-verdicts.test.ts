@@ -110,6 +110,19 @@ test.runIf(isIncluded('harmless backups'))(
   },
 )
 
+test.runIf(isIncluded('harmless backups'))(
+  'a copy in /var/tmp stays, and a test without a hash is repeated',
+  async () => {
+    const site = await clusterWithData({ backup: { every: '6h', copyWith: ['cp', '{file}', '/var/tmp/{name}'] } })
+    await expectSaved('node1')
+    expect(await hostOutput('node1', 'rm -v /var/tmp/test-*.db')).toContain('node1.db')
+    await hostOutput('node1', `sed -i "s/^hash=.*/tested=$(date -u +%FT%TZ)/" /var/backups/etcd/*/*.info`)
+    expect((await listedBackups(site))[0]).toMatchObject({ tested: null })
+    await expectDone(site.run('snapshot test --latest'))
+    expect((await listedBackups(site))[0]).toMatchObject({ tested: expect.any(String) })
+  },
+)
+
 /** The record of a lease ends with its TTL, 3000, as field 2. The wire type 7 does not exist. */
 function withDamagedLease(snapshot: Buffer): Buffer {
   const database = Buffer.from(

@@ -37,6 +37,8 @@ function backupOf(
   const time = (text('time') ?? name).replace(/T(\d\d)-(\d\d)-(\d\d)Z.*/, 'T$1:$2:$3Z')
   const from = text('from') ?? ''
   const suspect = text('suspect') ?? (text('failed') && `it has failed its test: ${text('failed')}`)
+  // Without a hash, the test of an earlier release may have compared no keys.
+  const tested = (text('all_keys') ?? text('hash')) === null ? null : text('tested')
   const left = number('dropped_to')
   return {
     name,
@@ -47,7 +49,7 @@ function backupOf(
     revision: Math.max(number('revision') ?? 0, number('compacted') ?? 0),
     keys: number('keys'),
     sizeBytes: number('size') ?? 0,
-    tested: suspect !== null || isFuture(text('tested')) ? null : text('tested'),
+    tested: suspect !== null || isFuture(tested) ? null : tested,
     copied: text('copied'),
     copyFailed: text('copied') === null && text('copy_failed') !== null,
     member: text('member') ?? cluster.nodes.find((node) => clientUrls(cluster, node).includes(from))?.name ?? from,

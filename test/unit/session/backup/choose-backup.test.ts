@@ -35,7 +35,10 @@ test.each<[string, BackupJson[], string, RegExp]>([
   expect(messages.join('\n')).toMatch(remarks)
 })
 
-test('reads the description that an earlier release has written', () => {
+test.each([
+  ['123', '2020-01-11T06:00:00Z'],
+  ['', null],
+])('reads a description of an earlier release, whose test counts only with a hash: "%s"', (hash, tested) => {
   const of = cluster({ backup: { every: '6h' } })
   const output = `free=1000\ndatabase=20\nreserve=65536\n
 info=/var/backups/etcd/ab12/2020-01-10T06-00-00Z-node1.info
@@ -46,7 +49,7 @@ revision=7
 keys=
 size=20512
 sha256=00
-hash=
+hash=${hash}
 compacted=
 tested=2020-01-11T06:00:00Z
 `
@@ -55,7 +58,7 @@ tested=2020-01-11T06:00:00Z
       clusterId: 'ab12',
       revision: 7,
       keys: null,
-      tested: '2020-01-11T06:00:00Z',
+      tested,
       comparedWith: null,
     }),
   ])

@@ -25,7 +25,7 @@ async function left(backups: readonly Saved[], command: string): Promise<number[
     writeFileSync(`${directory}/a/${name}.info`, [`revision=${revision}`, 'keys=20', ...lines, ''].join('\n'))
     return name
   })
-  const settings = `directory=$1 cluster=test keep_last=2 keep_daily=0 keep_weekly=0 hold_days=14
+  const settings = `directory=$1 folder=$1/a cluster=test keep_last=2 keep_daily=0 keep_weekly=0 hold_days=14
 utc() { date -u -d "$1" +%FT%TZ; }; free_in() { echo 0; }; sync() { :; }`
   const { code, stderr } = await runHere({ text: `${settings}\n${functions}\n${command}`, args: [directory] })
   expect(code, stderr).toBe(0)
@@ -53,13 +53,22 @@ test.each<[string, Saved[], number[]]>([
 test.each<[string, number, Saved[], number[]]>([
   ['the oldest', 1, [[1, 3], [2, 2], [3, 1]], [1, 2]],
   ['a suspect one first', 1, [[1, 3, 'suspect=x'], [2, 2], [3, 1]], [2, 3]],
-  ['a tested one last', 1, [[1, 3], [2, 2], [3, 1, `tested=${timeAt(1)}`]], [1, 3]],
+  ['a tested one last', 1, [[1, 3], [2, 2], [3, 1, `tested=${timeAt(1)}`, 'all_keys=compared']], [1, 3]],
+  ['one whose test may have compared no keys', 1, [[1, 3], [2, 2], [3, 1, `tested=${timeAt(1)}`]], [1, 2]],
   ['never the newest good one', 9, [[-30, 1], [1, 4, 'suspect=x'], [2, 3], [3, 2]], [2]],
   ['never the only data', 9, [[1, 2, 'suspect=x'], [2, 1, 'suspect=x']], [1]],
   ['never the one before the last drop', 9, [[1, 3], [2, 2, heldUntil(-5)], [3, 1, heldUntil(-4)]], [1, 2]],
   ['none of another cluster in the same directory', 9, [[1, 2, 'cluster=other'], [2, 1, 'cluster=other']], [1, 2]],
 ])('gives up %s for space', async (_, kib, backups, kept) => {
   expect(await left(backups, `give_up_until ${kib}`)).toEqual(kept)
+})
+
+// prettier-ignore
+test.each<[string, Saved[], number[]]>([
+  ['keeps those of an unknown cluster', [[1, 2], [2, 1]], [1, 2]],
+  ['gives up those of an earlier ID of this cluster', [[1, 2, 'cluster=test'], [2, 1]], [1]],
+])('outside the present directory, %s', async (_, backups, kept) => {
+  expect(await left(backups, 'folder=$directory/b; give_up_until 9')).toEqual(kept)
 })
 
 test.each([
