@@ -40,7 +40,15 @@ export function withAccepted(cluster: Cluster, differences: readonly Difference[
   const nodes = cluster.nodes.map((node) => {
     const has = (kind: Difference['access']): boolean =>
       differences.some(({ member, access }) => member === node.name && access === kind)
-    const accepted = { sockets: has('sockets'), clients: has('clients') }
+    // Neither a rule for peers nor a further CA changes the answer to a present client.
+    const clients = differences.some(
+      ({ member, access, subject, now, after }) =>
+        member === node.name &&
+        access === 'clients' &&
+        !subject.includes('peer') &&
+        !(after.includes(newCa) && after.startsWith(now)),
+    )
+    const accepted = { sockets: has('sockets'), clients }
     return node.found === undefined ? node : { ...node, found: { ...node.found, accepted } }
   })
   return { ...cluster, nodes }

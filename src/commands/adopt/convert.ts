@@ -28,7 +28,7 @@ import { foundCa, importCertificates } from '../../session/adopt/import-certific
 import { askForConsent, withAccepted, type ConsentOptions } from './consent.ts'
 import { accessOption, compareMembers, futurePki } from './differences.ts'
 import { obstaclesOf, pairsOf } from './found-members.ts'
-import { checkHosts, hostNotes } from './host-obstacles.ts'
+import { hostNotes } from './host-obstacles.ts'
 import { keepBinaries } from './keep-binaries.ts'
 import { asksForUser, installRootCertificate } from './root-certificate.ts'
 import { securePeerUrl } from './secure-peer-url.ts'
@@ -104,7 +104,6 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       }),
     check: async () => [
       ...checkName(session, seen),
-      ...checkHosts(cluster, etcds),
       ...[...obstaclesOf(cluster, etcds, seen), ...obstacles].flatMap(({ member, message, next }) =>
         refusalOn(member, { message, next }),
       ),
