@@ -17,7 +17,7 @@ test.runIf(isIncluded('harmless backups'))(
   { timeout: 280_000 },
   async () => {
     await labReset(['node1'])
-    await hostOutput('node1', `mkdir -p ${disk}; mount -t tmpfs -o size=680m,mode=755 disk ${disk}`)
+    await hostOutput('node1', `mkdir -p ${disk}; mount -t tmpfs -o size=760m,mode=755 disk ${disk}`)
     const backup = { every: '6h', directory: `${disk}/backups` }
     const site = await newSite({ nodes: ['node1'], paths: { data: `${disk}/etcd` }, backup })
     onTestFinished(async () => {
@@ -30,8 +30,9 @@ test.runIf(isIncluded('harmless backups'))(
     await putMegabytes(40, 'key$i')
     expect(warningsOf(await site.run('plan'))).toMatch(/up to 30 backups of \d+.* MiB, but .* has room for \d beside/)
 
+    // The file of the database has 40 to 55 MB, depending on when etcd commits.
     let journal = ''
-    for (let run = 0; run < 7; run++) journal = await expectSaved('node1')
+    for (let run = 0; run < 9 && !journal.includes('too small'); run++) journal = await expectSaved('node1')
     expect(journal).toContain('the disk is too small for all backups')
     expect(await freeMiB()).toBeGreaterThan(2 * 38 + 256)
     expect(await backupStatus(site)).toMatchObject({
