@@ -35,7 +35,10 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     .option('--on <nodes>', 'with --convert: only these nodes (names, separated by commas)')
     .option('--ca-cert <file>', 'with --convert: certificate of the CA, if its key is not on the hosts')
     .option('--ca-key <file>', 'with --convert: private key of the CA')
-    .option('--allow-access-changes', 'with --convert: accept the listed changes of who may connect, or where')
+    .option(
+      '--allow-access-changes',
+      'with --convert or --revert: accept the listed changes of who may connect, or where',
+    )
     .option('--no-snapshot', noSnapshot)
     .option('--revert <nodes>', 'run these members again as before (names, separated by commas)')
     .action(async (addresses: string[], options: AdoptOptions) =>

@@ -99,6 +99,20 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))('adopt ADDRESS', { ti
     await expectUsable()
   })
 
+  test('reads limits and stop commands of the unit, and needs only one of the given hosts', async () => {
+    const lines =
+      '  MemoryMax = 2G\nLimitNOFILE=4096\nLimitNOFILE=65536\nExecStop=/bin/sh -c "kill $MAINPID"\nExecStopPost=/bin/rm -f /run/any'
+    const dropIn = '/etc/systemd/system/etcd.service.d/more.conf'
+    await writeFiles(host, { [dropIn]: `[Service]\n${lines}` })
+    await hostOutput(host, 'systemctl daemon-reload')
+    const { members, obstacles } = await look(labHost('node4').address)
+    await hostOutput(host, `rm ${dropIn}; systemctl daemon-reload`)
+    expect(members[0]?.tuning).toEqual(['MemoryMax=2G'])
+    expect(obstacles.map(({ message }) => message)).toEqual([
+      expect.stringContaining('runs ExecStopPost=/bin/rm, which'),
+    ])
+  })
+
   test('advises --binaries for a host without etcdctl, and writes that source into the inventory', async () => {
     await hostOutput(host, 'mv /usr/local/bin/etcdctl /root/; mount -o remount,noexec /run')
     expect((await look()).needs?.[0]?.next).toContain('--binaries')
@@ -114,6 +128,9 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))('adopt ADDRESS', { ti
     expect(await hostOutput(host, 'readlink /etc/systemd/system/etcd.service')).toContain('/dev/null')
     await start(`/usr/local/bin/milvus-etcd ${singleMemberFlags(host)}`)
     await hostOutput(host, '[ "$(systemctl is-active etcd)" = inactive ]')
+    await hostOutput(host, 'mv /usr/local/bin/milvus-etcd /root/')
+    expect((await site.run('adopt --revert solo --yes --allow-downtime')).stdout).toContain('milvus-etcd is missing')
+    await hostOutput(host, 'mv /root/milvus-etcd /usr/local/bin/')
     await expectDone(site.run('adopt --revert solo --yes --allow-downtime'))
     await hostOutput(host, 'systemctl is-active etcd && systemctl is-enabled etcd')
   })

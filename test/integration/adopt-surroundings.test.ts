@@ -10,7 +10,7 @@ const host = 'node1'
 const yes = ['--yes', '--allow-downtime']
 const etcd = `/usr/local/bin/etcd ${singleMemberFlags(host)}`
 const previousUnit = {
-  service: `Type=notify\nUser=etcd\nRestart=always\nExecStart=${etcd}\nExecStop=/bin/sh -c 'echo $MAINPID >>/tmp/stopped'`,
+  service: `Type=notify\nUser=etcd\nRestart=always\nExecStart=${etcd}\nExecStop=/bin/sh -c 'kill $MAINPID'`,
   install: 'WantedBy=multi-user.target\nAlias=store.service',
 }
 const idle = 'ExecStart=/bin/sleep infinity'

@@ -8,6 +8,10 @@ export interface Adopted {
   starter: Starter
   version: string
   peerUrl: string
+  /** The program that the previous unit runs, if it is on the host. */
+  executable?: string
+  /** The serial numbers that the previous etcd rejected. */
+  revoked?: readonly string[]
   /** RFC 3339. */
   since: string
 }

@@ -119,7 +119,7 @@ function dangers(
       ? [
           {
             message: `the previous etcd ran ${starterText(all[0].starter)}: a tool that manages it could still change or delete the data`,
-            next: ['a drop-in keeps its unit from starting etcd; remove scripts and playbooks that install it'],
+            next: ['remove scripts and playbooks that install it; a drop-in only keeps its unit from starting etcd'],
           },
         ]
       : []),

@@ -1,4 +1,5 @@
 import { hostOf } from '../../engine/observe.ts'
+import { DeployError } from '../../errors.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import type { Connection } from '../../host/host.ts'
 import { asMember } from '../../observe/found/as-member.ts'
@@ -17,9 +18,15 @@ export async function askFound(connection: Connection, etcd: FoundEtcd, signal: 
   const mayHaveV2 = etcd.version !== '' && !atLeast(etcd.version, '3.6.0')
   const folders = [etcd.dataDir, etcd.walDir ?? `${etcd.dataDir}/member/wal`].map((path) => etcd.root + path)
   const args = ['etcd-deploy-none', '', '', '', '', lines.join('\n'), ...(mayHaveV2 ? folders : [])]
-  const { blocks } = await host.run([{ text: script, args }], { what: 'ask etcd', signal, timeoutMs: 60_000 })
+  const output = await host.run([{ text: script, args }], { what: 'ask etcd', signal, timeoutMs: 60_000 }).then(
+    ({ blocks }) => blocks[0]?.stdout ?? '',
+    (error: unknown) => {
+      if (signal.aborted || !(error instanceof DeployError)) throw error
+      return `trouble ${error.message}`
+    },
+  )
   return new Map(
-    (blocks[0]?.stdout ?? '').split('\n').flatMap((line): [string, string][] => {
+    output.split('\n').flatMap((line): [string, string][] => {
       const end = line.indexOf(' ')
       return end === -1 ? [] : [[line.slice(0, end), line.slice(end + 1)]]
     }),

@@ -1,9 +1,7 @@
-import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { starterText } from '../../etcd/found/member.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
+import type { NodeName } from '../../inventory/model.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
-import { isNetworkFilter } from './service-of.ts'
 import type { Survey } from './survey.ts'
 import { tlsObstacles } from './tls-obstacles.ts'
 
@@ -14,21 +12,9 @@ export function hostObstacles({ members }: Survey): Obstacle[] {
   return members.flatMap(({ entry, etcd }) =>
     (etcd === undefined
       ? []
-      : [...ofStarter(etcd), ...ofProcess(etcd), ...tlsObstacles(etcd, members.length === 1)]
+      : [...ofStarter(etcd), ...ofStop(etcd), ...ofProcess(etcd), ...tlsObstacles(etcd, members.length === 1)]
     ).map((fix) => ({ member: entry.name || entry.id, ...fix })),
   )
-}
-
-/** Without the network filters of the previous unit, more machines could connect to the member. */
-export function checkHosts({ service }: Cluster, etcds: ReadonlyMap<NodeName, FoundEtcd>): Problem[] {
-  return [...etcds].flatMap(([name, { tuning }]) => {
-    const lost = tuning.filter((line) => isNetworkFilter(line) && !service.dropIn.includes(line))
-    if (lost.length === 0) return []
-    return refusalOn(name, {
-      message: `its unit limits who may connect, and the new unit would not have ${lost.join(', ')}`,
-      next: 'add these lines to service.dropIn in the inventory, or remove them from the present unit',
-    })
-  })
 }
 
 /** Describes what a conversion does to the units of the hosts. */
@@ -96,6 +82,18 @@ function ownUnit({ account, cwd, pid }: FoundEtcd, message: string): Fix {
     message,
     next: `give etcd a unit of its own, one member after the other: ${steps.join('; ')}. See docs/adopt.md#give-etcd-a-unit-of-its-own`,
   }
+}
+
+/** Such a command may remove the member from its cluster, or delete its data. */
+function ofStop({ starter, surroundings }: FoundEtcd): Fix[] {
+  const stops = surroundings?.stops ?? []
+  if (starter.kind !== 'unit' || stops.length === 0) return []
+  return [
+    {
+      message: `a stop of ${starter.name} runs ${stops.join(', ')}, which may do more than end etcd`,
+      next: `remove these lines, which needs no restart: systemctl edit --full ${starter.name}`,
+    },
+  ]
 }
 
 function ofProcess({ isHidden, pid }: FoundEtcd): Fix[] {

@@ -1,8 +1,7 @@
 import { textFile, type FileWant } from '../../desired/file.ts'
 import type { FoundMember } from '../../etcd/found/member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
-import { listenersOf } from '../../etcd/listeners.ts'
-import { isWildcard, listenClientUrls, placeIn, placeText } from '../../etcd/urls.ts'
+import { isWildcard, listenClientUrls, listenPeerUrls, placeIn, placeText } from '../../etcd/urls.ts'
 import { canonicalAddress } from '../../inventory/address.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import type { ReachedHost } from '../../observe/state.ts'
@@ -15,26 +14,51 @@ export interface OutsideDifference {
 
 /** Tells outside-view.sh what to compare. The file stays on the host, so that a resumed conversion compares the same. */
 export function checksFile(cluster: Cluster, node: Node, found: FoundMember): FileWant {
-  const ports = listenersOf(node).map(({ port }) => port)
-  const text = checkLines(found, ports, listenClientUrls(cluster, node)).join('\n')
-  return textFile(`${layoutOf(cluster).adoptedDir}/checks`, `${text}\n`, { mode: 0o600, owner: 'root', group: 'root' })
+  const { adoptedDir, adminDir } = layoutOf(cluster)
+  const planned = {
+    client: listenClientUrls(cluster, node),
+    other: [...listenPeerUrls(cluster, node), ...urlsIn(node.settings['listen-metrics-urls'])],
+  }
+  // Our own certificate may be of a CA that only the converted member trusts.
+  const clients = (found.clients ?? []).filter(({ cert }) => !cert.startsWith(`${adminDir}/`))
+  const text = checkLines({ ...found, clients }, planned).join('\n')
+  return textFile(`${adoptedDir}/checks`, `${text}\n`, { mode: 0o600, owner: 'root', group: 'root' })
 }
 
-export function checkLines(found: FoundMember, ports: readonly number[], plannedUrls: readonly string[]): string[] {
-  const { sockets = false, clients = false } = found.accepted ?? {}
-  const planned = dialled(plannedUrls)
-  const kept = dialled(foundUrls(found)).filter((url) => planned.includes(url))
+/** `planned`: the URLs at which the converted member will listen. */
+export function checkLines(found: FoundMember, planned: Record<'client' | 'other', readonly string[]>): string[] {
+  const { settings, accepted: { sockets = false, clients = false } = {} } = found
+  const after = [...planned.client, ...planned.other]
+  const before = [
+    ...foundUrls(found),
+    ...urlsIn(settings['listen-peer-urls'] ?? 'http://localhost:2380'),
+    ...urlsIn(settings['listen-metrics-urls']),
+    ...urlsIn(settings['listen-client-http-urls']),
+  ]
+  const changed = [...before, ...after].filter((url) => before.includes(url) !== after.includes(url))
+  const accepted = new Set(sockets ? changed.flatMap(portOf) : [])
+  const kept = dialled(foundUrls(found)).filter((url) => dialled(planned.client).includes(url))
   return [
-    ...ports.map((port) => `port ${port.toString(16).toUpperCase().padStart(4, '0')}`),
-    ...(sockets ? ['accept sockets'] : []),
+    ...[...new Set(after.flatMap(portOf))].map((port) => `port ${port}`),
+    ...[...accepted].map((port) => `accept port ${port}`),
     ...(clients ? ['accept clients'] : []),
     ...clientsOf(found)
-      // If the sockets may change, only the answers at those that stay must not.
-      .filter(([url]) => !sockets || kept.includes(url))
+      // If the sockets of a port may change, only the answers at those that stay must not.
+      .filter(([url]) => kept.includes(url) || !portOf(url).some((port) => accepted.has(port)))
       // The files of a container disappear with it.
       .filter((words) => !words.some((word) => /^\/proc\/|[\t\n]/.test(word)))
       .map((words) => `client ${words.map((word) => word || '-').join('\t')}`),
   ]
+}
+
+/** In the kernel's notation. */
+function portOf(url: string): string[] {
+  const port = placeIn(url)?.port
+  return port === undefined ? [] : [port.toString(16).toUpperCase().padStart(4, '0')]
+}
+
+function urlsIn(list = ''): string[] {
+  return list.split(/[\s,]+/).filter((url) => url !== '')
 }
 
 /** Reads the differences from the output of convert-member.sh or revert-member.sh. */
@@ -61,7 +85,7 @@ type Client = [url: string, ca: string, cert: string, key: string]
 const mostCertificates = 16
 
 function foundUrls({ settings }: FoundMember): string[] {
-  return (settings['listen-client-urls'] ?? 'http://localhost:2379').split(',').map((url) => url.trim())
+  return urlsIn(settings['listen-client-urls'] ?? 'http://localhost:2379')
 }
 
 /** Returns the URLs at which the host itself reaches these listeners. */

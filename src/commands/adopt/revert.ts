@@ -15,12 +15,15 @@ import type { ChangeOptions } from '../../session/options.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession } from '../../session/session.ts'
 import { readAdopted } from './adopted.ts'
+import type { ConsentOptions } from './consent.ts'
+import { confirmReadmitted } from './readmitted.ts'
+import { replacedProgram } from './replaced-program.ts'
 import { requiringUnits } from './requiring-units.ts'
 import { revertMembers } from './steps.ts'
 import { refuseUnread } from './unread-hosts.ts'
 
 /** Lets converted members run again as before. */
-export function revert(names: string, options: ChangeOptions): Promise<ExitCode> {
+export function revert(names: string, options: ChangeOptions & ConsentOptions): Promise<ExitCode> {
   return withSession({ command: 'adopt --revert' }, options, async (session) => {
     const { cluster, ask, emit } = session
     const named = narrowed(cluster, names, '--revert')
@@ -37,12 +40,20 @@ export function revert(names: string, options: ChangeOptions): Promise<ExitCode>
     }
     refuseUnread(seen, on)
     const store = await openPki(cluster.pki.dir, cluster.name)
+    const recordOf = (name: string) => readAdopted(cluster, reached(seen, name))
     const reasons = [
       ...[...on].flatMap((name) => whyNot(cluster, name, seen, store)),
       ...(await requiringUnits(session, on)),
+      ...(await Promise.all([...on].map((name) => replacedProgram(session, name, recordOf(name))))).flat(),
     ]
     if (reasons.length > 0)
       throw combineErrors(reasons, `${reasons.length} reasons prevent the return; nothing was changed`)
+    if (cluster.tls.mode === 'mutual' && options.allowAccessChanges !== true)
+      await confirmReadmitted(
+        ask,
+        store?.revoked ?? [],
+        [...on].flatMap((name) => recordOf(name) ?? []),
+      )
     if (!(await ask.confirm(`Return ${[...on].join(', ')} to the previous tool?`, '--yes'))) throw notConfirmed()
     const stages = [stage('the members run as before', [revertMembers])]
     const turns = reachedHosts(seen)

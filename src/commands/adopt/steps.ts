@@ -62,6 +62,8 @@ function adoptedFile(cluster: Cluster, node: Node, on: ReachedHost): FileWant {
     starter: found?.starter ?? { kind: 'unknown' },
     version: etcd?.status?.version ?? cluster.version,
     peerUrl: peerUrl(cluster, node),
+    ...(found?.isOnHost === true && { executable: found.executable }),
+    revoked: cluster.tls.mode === 'off' ? [] : (cluster.tls.revoked ?? []),
     since: new Date(on.clock.hostMs).toISOString(),
   }
   return textFile(layoutOf(cluster).adopted, `${JSON.stringify(adopted, undefined, 2)}\n`, {

@@ -69,18 +69,15 @@ async function surveyWith(
   about: Surveying,
 ): Promise<Survey> {
   await reachHosts(addresses, about, hosts)
-  const seeds = [...hosts].map(([address, { connection, etcds, error }]) => {
-    if (connection.kind !== 'connected') throw connection.error
-    if (error !== undefined) throw error
-    return chosen(etcds, about.port, address)
-  })
+  const seeds = seedsOn(hosts, about.port)
+  const running = addresses.filter((address) => hosts.get(address)?.etcds.length !== 0)
   const { list, isPresumed } = await listMembers(hosts, seeds, about)
   // etcd sorts them by their IDs. Members may have the same name.
   const nameAndPlace = ({ name, peerUrls }: MemberEntry): string => `${name} ${peerUrls.join(' ')}`
   const entries = list.members.toSorted((one, other) =>
     nameAndPlace(one).localeCompare(nameAndPlace(other), 'en', { numeric: true }),
   )
-  const whereabouts = entries.map((entry) => addressOf(entry, addresses, about.places))
+  const whereabouts = entries.map((entry) => addressOf(entry, running, about.places))
   await reachHosts(whereabouts, about, hosts)
   const members = await Promise.all(entries.map((entry, index) => memberAt(entry, whereabouts[index] ?? '', hosts)))
   const own = new Set(members.flatMap(({ etcd }) => etcd ?? []))
@@ -94,6 +91,17 @@ async function surveyWith(
     v2Keys: (answers[0]?.get('v2') ?? '').split(' ').filter((key) => key !== ''),
     besides: found.flatMap(({ etcd }) => (own.has(etcd) || etcd.isEmbedded === true ? [] : [etcd])),
   }
+}
+
+/** One of the given hosts is enough: the others may be dead members. */
+function seedsOn(hosts: ReadonlyMap<string, Reached>, port: number | undefined): Askable[] {
+  const isAnyRunning = [...hosts.values()].some(({ etcds }) => etcds.length > 0)
+  return [...hosts].flatMap(([address, { connection, etcds, error }]) => {
+    if (isAnyRunning && etcds.length === 0) return []
+    if (connection.kind !== 'connected') throw connection.error
+    if (error !== undefined) throw error
+    return [chosen(etcds, port, address)]
+  })
 }
 
 /** If the first member does not tell the list, as without credentials on its host, one of those in its settings may. */
@@ -160,7 +168,7 @@ async function memberAt(
 ): Promise<SurveyedMember> {
   const isThis = ({ etcd }: Askable): boolean => etcd.ids?.memberId === entry.id
   // SSH may not reach the peer address of the very host that the user has named.
-  const [address = presumed, reached] = [...hosts]
+  const [address, reached] = [...hosts]
     .filter(([each]) => each === presumed)
     .concat([...hosts])
     .find(([, { etcds }]) => etcds.some(isThis)) ?? [presumed, hosts.get(presumed)]

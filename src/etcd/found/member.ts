@@ -34,6 +34,8 @@ export interface FoundMember {
   pid: string
   starter: Starter
   executable: string
+  /** It runs in no container, so its paths are those of the host. */
+  isOnHost?: boolean
   /** Seconds since its start, when it was found. */
   upS: number
   /** By the names of etcd's flags. */

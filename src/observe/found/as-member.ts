@@ -10,6 +10,7 @@ export function asMember(etcd: FoundEtcd, now: Date): FoundMember {
     pid,
     starter,
     executable,
+    isOnHost: etcd.root === '',
     upS,
     settings: { ...settings, 'data-dir': dataDir, ...(walDir === undefined ? {} : { 'wal-dir': walDir }) },
     access: { ...access, etcdctl: access.etcdctl ?? '' },

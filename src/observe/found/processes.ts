@@ -60,6 +60,8 @@ interface Surroundings {
   related: readonly string[]
   /** Programs that run before or after etcd, such as `ExecStartPre=/bin/mkdir`. */
   hooks: readonly string[]
+  /** Programs that run when the unit stops, and may do more than end etcd. */
+  stops?: readonly string[]
 }
 
 export function readProcesses(output: string): FoundProcess[] {
@@ -92,7 +94,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
     environment: decoded(one('environment'))
       .split('\n')
       .filter((line) => line !== ''),
-    tuning: all('tuning'),
+    tuning: [...all('tuning'), ...effectiveLimits(all('limit'))],
     config: config === '' ? undefined : withoutUtf16(Buffer.from(config, 'base64')).toString(),
     configAgeS: all('config-age')
       .map(Number)
@@ -111,7 +113,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
     isEmbedded: one('embedded') === 'yes',
     ids: readLogIds(Buffer.from(one('log'), 'base64')),
     pod: decoded(one('pod')),
-    surroundings: { related: all('related'), hooks: [...new Set(all('hook'))] },
+    surroundings: { related: all('related'), stops: [...new Set(all('stop'))], hooks: [...new Set(all('hook'))] },
   }
 }
 
@@ -138,6 +140,17 @@ function starterOf(one: (name: string) => string, all: (name: string) => string[
     isPackaged: /^(\/usr)?\/lib\//.test(file),
     isEnabled: one('UnitFileState').startsWith('enabled'),
   }
+}
+
+/** A later line replaces an earlier one, but lists add up. An empty value resets both. Our unit has the usual limit of open files too. */
+function effectiveLimits(lines: readonly string[]): string[] {
+  let limits: string[] = []
+  for (const line of lines) {
+    const key = line.slice(0, line.indexOf('=') + 1)
+    const addsUp = line !== key && /^(IP|RestrictNetwork|CPUAffinity)/.test(key)
+    limits = [...limits.filter((each) => addsUp || !each.startsWith(key)), ...(line === key ? [] : [line])]
+  }
+  return limits.filter((line) => line !== 'LimitNOFILE=65536')
 }
 
 function pathAndContent(value: string): { path: string; base64: string } {

@@ -16,12 +16,19 @@ unit_facts() { # name of a unit, its control group
   systemctl show "$1" -p UnitFileState -p Type -p MainPID 2>/dev/null | sed 's/=/ /'
   fragment=$(property "$1" FragmentPath)
   [ ! -s "$fragment" ] || echo "FragmentPath $fragment"
-  systemctl cat "$1" 2>/dev/null | sed -nE '
-    s/^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice|Nice|OOMScoreAdjust|(CPU|IO)Scheduling[A-Za-z]*|TasksMax|Limit(NPROC|MEMLOCK|CORE|AS|FSIZE))=/tuning &/p
-    /^LimitNOFILE=65536$/d
-    s/^(LimitNOFILE|IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=/tuning &/p'
+  systemctl cat "$1" 2>/dev/null | sed -E ':join; /\\$/{N; s/\\\n/ /; b join;}' | sed -nE '
+    s/^[[:space:]]*([A-Za-z]+)[[:space:]]*=[[:space:]]*/\1=/; s/[[:space:]]+$//
+    s/^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice)=/limit &/p
+    s/^(LimitNOFILE|IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=/limit &/p'
   # Only the programs are printed, because their arguments may contain a password.
-  systemctl show "$1" -p ExecStartPre -p ExecStartPost -p ExecStopPost 2>/dev/null | sed -n 's/^\([A-Za-z]*\)={ path=\([^ ;]*\).*/hook \1=\2/p'
+  systemctl show "$1" -p ExecStartPre -p ExecStartPost 2>/dev/null | sed -n 's/^\([A-Za-z]*\)={ path=\([^ ;]*\).*/hook \1=\2/p'
+  # Commands that only end etcd or its container are left out.
+  systemctl show "$1" -p ExecStop -p ExecStopPost 2>/dev/null | sed -nE '
+    s/ ; ignore_errors=.*//
+    /argv\[\]=([^ ]*sh -c )?([^ ]*\/)?(p?kill|killall|start-stop-daemon|sleep|true)( [^;&|`]*)?$/d
+    /argv\[\]=([^ ]*\/)?(docker|podman|nerdctl) (stop|kill|rm) /d
+    /argv\[\]=\/etc\/(rc\.d\/)?init\.d\/[^ ]* stop$/d
+    s/^([A-Za-z]*)=\{ path=([^ ;]*).*/stop \1=\2/p'
   related_units "$1" | sed 's/^/related /'
   tasks_in "$2"
 }

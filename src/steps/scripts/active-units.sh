@@ -5,6 +5,12 @@ record_active_units() {
   active_units | { grep -vxF -e "$unit" -e "$tool" || :; } >"$adopted/units.new"
   mv "$adopted/units.new" "$adopted/units"
 }
+# Before a resumed run changes anything: a unit that was stopped or has ended since the interruption must not be started.
+forget_stopped_units() {
+  [ -e "$adopted/units" ] || return 0
+  systemctl list-units --plain --no-legend --full --state=active,activating,failed | sed 's/ .*//' | sort | comm -12 - "$adopted/units" >"$adopted/units.new"
+  mv "$adopted/units.new" "$adopted/units"
+}
 lost_units() {
   [ -e "$adopted/units" ] || return 0
   active_units | comm -13 - "$adopted/units" | while read -r other; do
@@ -13,7 +19,8 @@ lost_units() {
     case $other in user@* | user-runtime-dir@* | getty@* | serial-getty@*) continue ;; esac
     case $facts in
     *' ActiveState=active '* | *' ActiveState=reloading '* | *' Type=dbus '* | *' TriggeredBy='[!\ ]* | *' Transient=yes '*) ;;
-    *' ActiveState=inactive '*) case $facts in *' UnitFileState=enabled'* | *' UnitFileState=disabled '* | *[=\ ]"$tool "*) echo "$other" ;; esac ;;
+    # A job that was started by hand, and has nothing to do with etcd, may simply be done.
+    *' ActiveState=inactive '*) case $facts in *' UnitFileState=enabled'* | *[=\ ]"$tool "*) echo "$other" ;; esac ;;
     *) case $other in *@[0-9]*-*) ;; *) echo "$other" ;; esac ;;
     esac
   done

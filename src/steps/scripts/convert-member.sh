@@ -27,7 +27,7 @@ if [ "$found" ] && [ "$pid" = "${found_pid:-}" ]; then
   record_outside_view "$pid"
   record_active_units
   rm -f "$adopted/returning"
-fi
+else forget_stopped_units; fi
 . ../../observe/hand-over.sh
 
 state 'stopping the previous etcd'

@@ -42,8 +42,11 @@ record_outside_view() { # process
   mv "$adopted/sockets.new" "$adopted/sockets"
 }
 changed_sockets() { # process
-  [ -e "$adopted/sockets" ] && ! is_accepted sockets || return 0
-  ports=$({ checks_of port; cat "$adopted/ports"; ports_of "$1"; } | sort -u | tr '\n' '|')
+  [ -e "$adopted/sockets" ] || return 0
+  ports=$({ checks_of port; cat "$adopted/ports"; ports_of "$1"; } | sort -u | while read -r port; do
+    is_accepted "port $port" || printf '%s|' "$port"
+  done)
+  [ "$ports" ] || return 0
   listeners | sed 's/ .*//' | sort -u | comm -3 "$adopted/sockets" - | { grep -E ":(${ports%|})\$" || :; } |
     sed "s/^$tab/opened /; t; s/^/closed /"
 }

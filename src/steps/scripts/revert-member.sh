@@ -10,7 +10,7 @@ adopted=$state/adopted
 # Without the kubelet, nothing would start the member again.
 if [ "$tool_kind" = manifest ] && ! systemctl is-active -q kubelet; then echo 'the kubelet does not run on this host; start it first' >&2; exit 1; fi
 # A run that resumes keeps the list of the first run.
-[ -e "$adopted/returning" ] || { record_active_units; : >"$adopted/returning"; }
+if [ -e "$adopted/returning" ]; then forget_stopped_units; else record_active_units; : >"$adopted/returning"; fi
 . ../../observe/hand-over.sh
 return_to_previous "$deadline" || { echo '#@ not-returned'; exit 1; }
 differences=$(await_active_units)

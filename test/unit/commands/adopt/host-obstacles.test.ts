@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkHosts, hostNotes, hostObstacles } from '../../../../src/commands/adopt/host-obstacles.ts'
-import type { Cluster } from '../../../../src/inventory/model.ts'
+import { hostNotes, hostObstacles } from '../../../../src/commands/adopt/host-obstacles.ts'
 import type { FoundEtcd } from '../../../../src/observe/found/etcd.ts'
 import { found, survey } from './samples.ts'
 
@@ -17,6 +16,7 @@ test.each<[RegExp, Record<string, string>, Partial<FoundEtcd>]>([
   [/no permanent file/, {}, { starter: { ...unit, file: '' } }],
   [/no permanent file/, {}, { starter: { ...unit, file: '/run/systemd/transient/etcd.service' } }],
   [/containers etcd, backup/, {}, { starter: { kind: 'manifest', file: '/m.yaml' }, containers: ['etcd', 'backup'] }],
+  [/runs ExecStop=.bin.etcdctl/, {}, { surroundings: { related: [], hooks: [], stops: ['ExecStop=/bin/etcdctl'] } }],
   [/CAP_SYS_PTRACE/, {}, { isHidden: true }],
   [/replace auto-tls/, { ...secure, 'auto-tls': 'true' }, {}],
   [/member update.*remove peer-auto-tls/, { 'listen-peer-urls': 'https://10.0.0.1:2380', 'peer-auto-tls': 'true' }, {}],
@@ -28,13 +28,6 @@ test.each<[RegExp, Record<string, string>, Partial<FoundEtcd>]>([
 
 test('auto-tls without an https listener is no obstacle', () => {
   expect(hostObstacles(survey(found(1, { 'auto-tls': 'true', 'peer-auto-tls': 'true' })))).toEqual([])
-})
-
-test('a network filter of the previous unit must be in the inventory', () => {
-  const etcds = new Map([['s1', etcdWith({ tuning: ['MemoryMax=1G', 'IPAddressDeny=any'] })]])
-  const withLines = (dropIn: string[]) => checkHosts({ service: { dropIn } } as Cluster, etcds)
-  expect(withLines([])[0]?.error.message).toMatch(/would not have IPAddressDeny=any$/)
-  expect(withLines(['IPAddressDeny=any'])).toEqual([])
 })
 
 test('the notes name what happens to the previous unit, once for equal hosts', () => {

@@ -16,7 +16,9 @@ const member: FoundMember = {
 }
 
 test('tries both schemes at each socket, and each certificate that outlives the previous etcd', () => {
-  expect(checkLines(member, [2379], []).map((line) => line.replaceAll('\t', ' '))).toEqual([
+  expect(
+    checkLines(member, { client: ['https://10.0.0.1:2379'], other: [] }).map((line) => line.replaceAll('\t', ' ')),
+  ).toEqual([
     'port 094B',
     'client https://10.0.0.1:2379 - - -',
     'client http://10.0.0.1:2379 - - -',
@@ -28,9 +30,10 @@ test('tries both schemes at each socket, and each certificate that outlives the 
 })
 
 test('after consent to other sockets, still tries the clients of those that stay', () => {
-  const lines = checkLines({ ...member, accepted: { sockets: true } }, [], ['https://10.0.0.1:2379'])
-  expect(lines[0]).toBe('accept sockets')
-  expect(lines.slice(1).map((line) => line.split('\t')[0])).toEqual(Array(3).fill('client https://10.0.0.1:2379'))
+  const planned = { client: ['https://10.0.0.1:2379'], other: ['http://localhost:2380'] }
+  const lines = checkLines({ ...member, accepted: { sockets: true } }, planned)
+  expect(lines.slice(0, 3)).toEqual(['port 094B', 'port 094C', 'accept port 094B'])
+  expect(lines.slice(3).map((line) => line.split('\t')[0])).toEqual(Array(3).fill('client https://10.0.0.1:2379'))
 })
 
 test.each([

@@ -28,3 +28,16 @@ test.each<[string, string[], object]>([
   const [found] = readProcesses(['process 7', 'executable /usr/bin/etcd', ...lines].join('\n'))
   expect(found?.starter).toMatchObject(starter)
 })
+
+test('reads the limits of a unit as systemd does', () => {
+  const limits = [
+    'LimitNOFILE=4096',
+    'IPAddressAllow=a',
+    'MemoryMax=1G',
+    'LimitNOFILE=65536',
+    'IPAddressAllow=b',
+    'MemoryMax=',
+  ]
+  const [found] = readProcesses(['process 7', ...limits.map((line) => `limit ${line}`)].join('\n'))
+  expect(found?.tuning).toEqual(['IPAddressAllow=a', 'IPAddressAllow=b'])
+})
