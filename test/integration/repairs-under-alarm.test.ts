@@ -101,13 +101,16 @@ for (const version of versions)
 
     test('is repaired together with its learner, whose file counts too', async () => {
       await hostOutput('node1', 'etcdctl del --prefix live; etcdctl del --prefix more')
+      await fill('history')
       await hostOutput('node3', 'systemctl stop etcd; rm -r /var/lib/etcd/member /var/lib/etcd-deploy/etcd/ready/*')
       await hostOutput('node1', 'etcdctl member remove "$(etcdctl member list | grep node3 | cut -d, -f1)"')
-      const add = `etcdctl member add node3 --learner --peer-urls https://${labHost('node3').address}:2380`
+      // The default endpoints include the learner, which rejects most requests.
+      const own = 'etcdctl --endpoints=https://127.0.0.1:2379'
+      const add = `${own} member add node3 --learner --peer-urls https://${labHost('node3').address}:2380`
       await expect.poll(async () => (await onHost('node1', add)).code, { timeout: 30_000 }).toBe(0)
       await hostOutput('node3', 'systemctl start etcd')
-      await fill('history')
       await run(0, 'space --reclaim --yes --allow-downtime')
+      await hostOutput('node1', `${own} member promote "$(${own} member list | grep node3 | cut -d, -f1)"`)
       await expectWrites()
       for (const { name, sizeBytes } of await members()) expect(sizeBytes, name).toBeLessThan(9e6)
     })
