@@ -99,7 +99,7 @@ for (const version of versions)
       await run(0, 'status --deep')
     })
 
-    test('is repaired together with its learner, whose file counts too', async () => {
+    test('is repaired after its learner is promoted, whose file would bring the alarm back', async () => {
       await hostOutput('node1', 'etcdctl del --prefix live; etcdctl del --prefix more')
       await fill('history')
       await hostOutput('node3', 'systemctl stop etcd; rm -r /var/lib/etcd/member /var/lib/etcd-deploy/etcd/ready/*')
@@ -109,8 +109,9 @@ for (const version of versions)
       const add = `${own} member add node3 --learner --peer-urls https://${labHost('node3').address}:2380`
       await expect.poll(async () => (await onHost('node1', add)).code, { timeout: 30_000 }).toBe(0)
       await hostOutput('node3', 'systemctl start etcd')
-      await run(0, 'space --reclaim --yes --allow-downtime')
-      await hostOutput('node1', `${own} member promote "$(${own} member list | grep node3 | cut -d, -f1)"`)
+      expect(problemText(await run(3, 'space --reclaim --yes'))).toContain('etcd-deploy member add node3')
+      await run(0, 'member add node3 --yes')
+      await run(0, 'space --reclaim --yes')
       await expectWrites()
       for (const { name, sizeBytes } of await members()) expect(sizeBytes, name).toBeLessThan(9e6)
     })

@@ -36,7 +36,11 @@ describe.runIf(isIncluded('keys of the v2 API'))(
   () => {
     beforeAll(async () => {
       server = await startReleaseServer()
-      site = await newCluster(hosts, { version: '3.3.25', binaries: { mirror: server.mirror } })
+      site = await newCluster(hosts, {
+        version: '3.3.25',
+        backup: { every: '6h' },
+        binaries: { mirror: server.mirror },
+      })
     }, 300_000)
     afterAll(async () => {
       site.remove()
@@ -52,6 +56,18 @@ describe.runIf(isIncluded('keys of the v2 API'))(
       await change(0, 'stop')
       expect((await run(1, 'status')).stdout).toContain(sentence)
       await run(0, 'start')
+    })
+
+    test('so do backups, their test, and the questions before the cluster ends', async () => {
+      for (const [code, command] of [
+        [0, 'backup now'],
+        [0, 'snapshot test --latest'],
+        [3, 'snapshot restore --replace --latest'],
+        [3, 'down'],
+      ] as const) {
+        const { stdout, stderr } = await run(code, command)
+        expect(stdout + stderr, command).toMatch(/keys of the v2 API.*: they are in no snapshot or backup/)
+      }
     })
 
     test('the upgrade to 3.4 keeps the API on', async () => {

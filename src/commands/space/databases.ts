@@ -32,15 +32,9 @@ export function databasesOf(seen: ObservedState): Database[] {
     })
 }
 
-/** A member that is not healthy may have missed the compaction, and would not return from a restart. A learner is never healthy. */
+/** A member that is not healthy may have missed the compaction, and would not return from a restart. */
 export function healthyDatabases(seen: ObservedState): Database[] {
-  return databasesOf(seen).filter(({ name }) => isHealthy(reached(seen, name)) || isLearner(seen, name))
-}
-
-/** The member is a learner that follows a leader. Its file raises the alarm like any other. */
-export function isLearner(seen: ObservedState, name: NodeName): boolean {
-  const status = reached(seen, name)?.etcd?.status
-  return status?.isLearner === true && status.leader !== undefined
+  return databasesOf(seen).filter(({ name }) => isHealthy(reached(seen, name)))
 }
 
 export function isOutOfSpace(seen: ObservedState): boolean {

@@ -16,7 +16,7 @@ import { memberFailure, memberState } from '../../steps/scripts/startup-failure.
 import { start } from '../../steps/start.ts'
 import { bytesText } from '../../ui/units.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
-import { hasMuchFree, healthyDatabases, isFull, isLearner, isOutOfSpace, type Database } from './databases.ts'
+import { hasMuchFree, healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
 import { nextDefrag, type Defrag } from './defrag-plan.ts'
 
 /** The changes that this run has finished. The hosts do not show them: clients may have filled the space again. */
@@ -25,7 +25,7 @@ export type Finished = readonly Pick<EtcdChange, 'host' | 'what'>[]
 /** Waits for members that are starting, as after an interrupted run. A member that the user has stopped stays so. */
 export const awaitStarting: EtcdStep = {
   ...start,
-  next: (want, seen) => start.next(want, seen).filter(({ waits, host }) => waits === true && !isLearner(seen, host)),
+  next: (want, seen) => start.next(want, seen).filter(({ waits }) => waits === true),
 }
 
 export function compact(revision: bigint, finished: Finished): EtcdStep {
@@ -58,9 +58,7 @@ export function defragment(cluster: Cluster, finished: Finished): EtcdStep {
       const node = cluster.nodes.find(({ name }) => name === next?.name)
       if (next === undefined || node === undefined) return []
       const waits = waitsForBusy(cluster, seen)
-      return waits.length > 0
-        ? waits
-        : [defragChange(cluster, node, isLearner(seen, node.name) ? { ...next, way: 'stopped' } : next, seen)]
+      return waits.length > 0 ? waits : [defragChange(cluster, node, next, seen)]
     },
   }
 }
@@ -117,10 +115,7 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, s
     what: defragNames[way],
     why: `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`,
     takesDown: name,
-    script: {
-      text: (isLearner(seen, name) ? 'consistency=--consistency=s\n' : '') + scripts[way],
-      args: [transferee, ...offline, ...memberArguments(cluster, node)],
-    },
+    script: { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
     stateOf: memberState,
     explain: memberFailure(cluster, node, defragNames[way], hasQuorum(cluster, seen)),
   }
