@@ -5,7 +5,7 @@ import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import { hasQuorum, memberArguments, voters } from '../observe/members.ts'
 import { reached, type ObservedState } from '../observe/state.ts'
-import { databaseFile, wouldRaiseAlarm } from '../observe/stored-database.ts'
+import { databaseFile, neededBytes, wouldRaiseAlarm } from '../observe/stored-database.ts'
 import { shellFile } from '../shell-file.ts'
 import { hostChange, without } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
@@ -37,10 +37,15 @@ export function catchUp(cluster: Cluster, node: Node, seen: ObservedState, why: 
   const { etcdutl, etcdctl } = layoutOf(cluster)
   // During an upgrade, the host may have another release than the inventory.
   const tool = reached(seen, host)?.files.has(etcdutl) === true ? etcdutl : etcdctl
+  // A second copy of the data, and two more files of the log.
+  const neededKiB = Math.ceil((neededBytes(seen) ?? 0) / 1024) + 128 * 1024
   return hostChange(host, {
     what: catchUpName,
     why,
-    script: { text: script, args: [tool, paths.data, service.user, service.group, ...memberArguments(cluster, node)] },
+    script: {
+      text: script,
+      args: [tool, paths.data, service.user, service.group, String(neededKiB), ...memberArguments(cluster, node)],
+    },
     timeoutMs: 2 * 3_600_000 + 2 * timeouts.startMs,
     stateOf: memberState,
     explain: ({ stderr }) => ({

@@ -5,11 +5,11 @@ import { DeployError, exitCode, type ExitCode } from '../../errors.ts'
 import { nearlyFull } from '../../etcd/quota.ts'
 import { retentionAdvice, seeCompactor, type Compactor } from '../../observe/compactor.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { isStopped } from '../../observe/stored-database.ts'
+import { isStopped, wouldRaiseAlarm } from '../../observe/stored-database.ts'
 import { checkUnfinished, recordedOperation } from '../../preflight/operation/unfinished.ts'
 import type { ClusterChange } from '../../session/cluster-change.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
-import { knownOperation } from '../../session/operation/registry.ts'
+import { certificatesBeside } from '../../session/operation/beside.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
@@ -21,16 +21,7 @@ import { stillFragmented } from './defrag-plan.ts'
 import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
 import { onRunning, onStopped, type Reclaiming } from './run.ts'
 import { seeSettled } from './settle.ts'
-import {
-  awaitStarting,
-  compact,
-  defragment,
-  defragsIn,
-  disarm,
-  needsShrinking,
-  shrinkStopped,
-  type Finished,
-} from './steps.ts'
+import { awaitStarting, compact, defragment, defragsIn, disarm, shrinkStopped, type Finished } from './steps.ts'
 
 /** Compacts, defragments and clears the alarm NOSPACE. It needs no operation record, as the members show what is left to do. */
 export function reclaim(options: ChangeOptions): Promise<ExitCode> {
@@ -51,7 +42,7 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     await checkBeforeCompaction(run, compacts)
     if (!compacts)
       emit({ type: 'note', message: `${compactor} compacts the history by itself, so this command keeps it` })
-    const revision = compacts ? await askToCompact(session, before) : undefined
+    const revision = compacts ? await askToCompact(run) : undefined
     let seen = await onRunning(run, {
       'old revisions are deleted': revision === undefined ? [] : [awaitStarting, compact(revision, finished)],
       'members are defragmented': [awaitStarting, defragment(cluster, finished)],
@@ -62,7 +53,7 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     // A larger quota is no answer to free space, but the writes must not wait for a member that has room.
     failIfFragmented(healthyDatabases(seen).filter(isFull), finished)
     if (isOutOfSpace(seen)) seen = await clearAlarm(run, seen)
-    const large = cluster.nodes.map(({ name }) => name).filter((name) => needsShrinking(cluster, name, seen))
+    const large = startable(run).filter((name) => wouldRaiseAlarm(cluster, name, seen))
     seen = (await onStopped(run, large, { 'stopped members are defragmented': [shrinkStopped(finished)] })) ?? seen
     failIfFragmented(healthyDatabases(seen), finished)
     report(session, { before, seen, compactor, finished })
@@ -86,18 +77,31 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
 /** These operations may be paused for long, or cannot be finished while an alarm is active. Restarts do not disturb them. */
 async function besideOperation(session: Session, seen: ObservedState): Promise<ClusterChange> {
   const unfinished = await recordedOperation(session.cluster, seen)
-  const operation = [operationNames.rotateCa, operationNames.execRolling, 'tls enable', 'upgrade']
-  refuse(session, checkUnfinished(unfinished, operation, seen))
-  const known = unfinished && (await knownOperation(unfinished))
-  return { ...known?.running, operation, may: 'restart', isCertain: true, withoutUnreachable: true }
+  const beside = unfinished && (await certificatesBeside(unfinished))
+  refuse(session, checkUnfinished(unfinished, beside?.operation, seen))
+  return { ...beside, may: 'restart', isCertain: true, withoutUnreachable: true }
 }
 
-async function askToCompact({ emit, ask }: Session, seen: ObservedState): Promise<bigint> {
+/** The stopped members that may run for a moment. These two operations stop members themselves, and start them when they resume. */
+function startable({ before, change }: Reclaiming): string[] {
+  if (change.operation === operationNames.execRolling || change.operation === 'upgrade') return []
+  return reachedHosts(before).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
+}
+
+async function askToCompact(run: Reclaiming): Promise<bigint> {
+  const { emit, ask } = run.session
+  const seen = run.before
+  const stopped = startable(run).join(', ')
+  const start = `if the stopped member on ${stopped} would raise the alarm NOSPACE later, it runs for a moment, without clients, to be compacted too`
+  if (stopped !== '') emit({ type: 'warning', message: start })
+  const also = stopped === '' ? '' : `, and start ${stopped} for a moment if needed`
   const revisions = reachedHosts(seen).flatMap(([, { etcd }]) => etcd?.status?.revision ?? [])
   const revision = revisions.reduce((highest, each) => (each > highest ? each : highest), 1n)
   const message = `the compaction deletes old values of keys before revision ${revision}; slow watchers must then read everything again`
   emit({ type: 'warning', message })
-  if (!(await ask.confirm('Delete the old values of all keys? Slow watchers must read everything again.', '--yes')))
+  if (
+    !(await ask.confirm(`Delete the old values of all keys${also}? Slow watchers must read everything again.`, '--yes'))
+  )
     throw notConfirmed()
   return revision
 }

@@ -4,19 +4,19 @@ import { layoutOf } from '../../etcd/layout.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import { failuresSurvived } from '../../etcd/quorum.ts'
 import { nearlyFull } from '../../etcd/quota.ts'
-import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { hasQuorum, isHealthy, isLeader, memberArguments, transfereeFor, voters } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import { isStopped, neededBytes, quotaNow, reclaimedMark, wouldRaiseAlarm } from '../../observe/stored-database.ts'
+import { reclaimedMark, wouldRaiseAlarm } from '../../observe/stored-database.ts'
 import { shellFile } from '../../shell-file.ts'
 import { catchUp, catchUpName } from '../../steps/catch-up.ts'
 import { memberFailure, memberState } from '../../steps/scripts/startup-failure.ts'
 import { start } from '../../steps/start.ts'
 import { bytesText } from '../../ui/units.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
-import { hasMuchFree, healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
+import { healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
 import { nextDefrag, type Defrag } from './defrag-plan.ts'
 
 /** The changes that this run has finished. The hosts do not show them: clients may have filled the space again. */
@@ -70,20 +70,9 @@ export function shrinkStopped(finished: Finished): EtcdStep {
     next: ({ cluster }, seen) =>
       cluster.nodes
         .filter(({ name }) => !finished.some(({ host, what }) => host === name && what === catchUpName))
-        .filter(({ name }) => needsShrinking(cluster, name, seen))
+        .filter(({ name }) => wouldRaiseAlarm(cluster, name, seen))
         .map((node) => catchUp(cluster, node, seen, 'it has missed the compaction')),
   }
-}
-
-export function needsShrinking(cluster: Cluster, name: NodeName, seen: ObservedState): boolean {
-  const on = reached(seen, name)
-  if (on === undefined || !isStopped(on)) return false
-  const sizes = {
-    sizeBytes: on.storedBytes ?? 0,
-    inUseBytes: neededBytes(seen),
-    quotaBytes: quotaNow(cluster, on) ?? Infinity,
-  }
-  return wouldRaiseAlarm(cluster, name, seen) || hasMuchFree({ name, version: cluster.version, ...sizes })
 }
 
 export const disarm: EtcdStep = {
@@ -99,6 +88,13 @@ export const disarm: EtcdStep = {
         why: 'the members have room again',
         script,
         predict: withoutAlarms,
+        explain: ({ stderr }) => ({
+          host: node.name,
+          message: 'the cluster still rejects writes',
+          tried: 'clear the alarm NOSPACE, and grant a lease',
+          answered: stderr,
+          next: ['find the cause: etcd-deploy status', 'then run the same command again'],
+        }),
       },
     ]
   },

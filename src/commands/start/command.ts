@@ -5,7 +5,9 @@ import { hasQuorum, isHealthy } from '../../observe/members.ts'
 import { missingUnits } from '../../preflight/missing-unit.ts'
 import { checkStartQuorum } from '../../preflight/quorum/start.ts'
 import { seeHosts } from '../../observe/hosts.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { quotaNow, wouldRaiseAlarm } from '../../observe/stored-database.ts'
+import { isAtQuota } from '../../etcd/quota.ts'
 import { recordedOperation, checkUnfinished } from '../../preflight/operation/unfinished.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
 import type { ChangeOptions } from '../../session/options.ts'
@@ -14,7 +16,7 @@ import { runStages } from '../../session/run-stages.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { reachedAmid } from '../../session/operation/record.ts'
 import { unreachable } from '../../session/connect.ts'
-import type { NodeName } from '../../inventory/model.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
 
 /** Starts all stopped members at once with their current files, or with `--on` only some of them. */
 export function start(options: ChangeOptions): Promise<ExitCode> {
@@ -47,6 +49,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
         host: unhealthy,
         next: ['see the cause with: etcd-deploy status', `then restart it: etcd-deploy restart --on ${unhealthy}`],
       })
+    failIfFull(cluster, seen, after)
     if (hasQuorum(cluster, seen)) failOnNewAlarm(seen, after)
     tellAlarms(session, after)
     if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
@@ -71,6 +74,21 @@ export function startTargets(
   // Without etcd on any host, there is probably no cluster yet, which the run reports
   if (on === undefined && notInstalled.length === asked.length) return { targets: new Set(asked), notInstalled: [] }
   return { targets: new Set(asked.filter((name) => !notInstalled.includes(name))), notInstalled }
+}
+
+/** A member that the quorum needs starts as it is, even if it has missed the last `space --reclaim`. */
+export function failIfFull(cluster: Cluster, before: ObservedState, after: ObservedState): void {
+  const full = reachedHosts(after).flatMap(([name, on]) => {
+    const isFull = isAtQuota(on.etcd?.status?.dbSizeBytes ?? 0, quotaNow(cluster, on) ?? Infinity)
+    return isFull && wouldRaiseAlarm(cluster, name, before) ? [name] : []
+  })
+  if (full.length === 0) return
+  throw new DeployError({
+    host: full.join(', '),
+    message: 'the member runs, but its database is at the quota, so it stops the writes of the whole cluster',
+    tried: 'compare the size with the quota after the start',
+    next: 'etcd-deploy space --reclaim',
+  })
 }
 
 function failOnNewAlarm(before: ObservedState, after: ObservedState): void {

@@ -1,11 +1,13 @@
 # Makes the file of a stopped member as small as those of the others, and leaves the member stopped. Only a running member can apply the
 # compaction that it has missed. So it runs for a moment without a quota, with which it would raise the alarm for the whole cluster.
-# Arguments: the program that defragments, the data directory, its user and group, then those of member-functions.sh.
+# Arguments: the program that defragments, the data directory, its user and group, the KiB that must be free, then those of member-functions.sh.
 
-tool=$1 data_dir=$2 user=$3 group=$4; shift 4
+tool=$1 data_dir=$2 user=$3 group=$4 needed=$5; shift 5
 . ./member-functions.sh
 . ./defrag-file.sh
 
+free=$(df -Pk "$data_dir" | { read -r _; read -r _ _ _ free _; echo "$free"; })
+[ "$free" -ge "$needed" ] || { echo "$((free / 1024)) MiB are free for $data_dir, $((needed / 1024)) MiB are needed" >&2; exit 1; }
 point_to_member
 added=/run/systemd/system/$unit.d/zz-catch-up
 # Clients cannot reach the member meanwhile.

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { failIfFull } from '../../../src/commands/start/command.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import type { FileSeen, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
@@ -77,4 +78,12 @@ test('no healthy member is stopped while the alarms are unknown', () => {
   const two = { node1: hiding('node1'), node2: hiding('node2') }
   expect(guard(of, stop, reading(two).seen)).toBeUndefined()
   expect(guard(of, stop, reading({ ...two, node3: hiding('node3') }).seen)?.error.exitCode).toBe(3)
+})
+
+test('start fails if a member had to start with its full file', () => {
+  const process = { executable: '', upS: 1, environment: { ETCD_QUOTA_BACKEND_BYTES: String(64 * MiB) } }
+  const after = (sizeMiB: number) =>
+    reading({ node3: host(of, 'node3', { process, etcd: etcd(of, 'node3', {}, { dbSizeBytes: sizeMiB * MiB }) }) }).seen
+  expect(() => failIfFull(of, state(63), after(63))).toThrow('at the quota')
+  expect(() => failIfFull(of, state(63), after(2))).not.toThrow()
 })
