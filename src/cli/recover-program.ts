@@ -10,6 +10,10 @@ export function addRecover(root: Command, end: (code: ExitCode) => void): void {
     .description('after permanent quorum loss: form a new cluster from the newest data that is left')
     .option('--gone <nodes>', 'confirm that these hosts are dead or switched off (names, separated by commas)')
     .option('--from <source>', 'use this node, backup or local snapshot file instead of the newest data')
+    .option(
+      '--skip-hash-check',
+      "with --from: accept a copy of a member's database (member/snap/db), which has no checksum",
+    )
     .action(async (options: RecoverOptions) =>
       end(await (await import('../commands/recover/command.ts')).recover(options)),
     )

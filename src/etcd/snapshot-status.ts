@@ -47,7 +47,11 @@ export function snapshotStatus(
 }
 
 /** The revision that a member with this data reports. */
-export function servedRevision({ file, revision, totalSizeBytes }: SnapshotStatus): number {
+export function servedRevision({
+  file,
+  revision,
+  totalSizeBytes,
+}: Pick<SnapshotStatus, 'file' | 'revision' | 'totalSizeBytes'>): number {
   return opening(file, (_, descriptor) =>
     Math.max(
       1,

@@ -12,6 +12,8 @@ interface Removal {
   /** The ID that etcd gave this cluster, if known. */
   clusterId?: string | undefined
   keepsBinaries?: boolean
+  /** The advice for a host that does not answer. */
+  ifLost?: (name: string) => string[]
 }
 
 /**
@@ -20,7 +22,7 @@ interface Removal {
  */
 export function downProvider(
   cluster: Cluster,
-  { without = new Set(), clusterId, keepsBinaries = false }: Removal = {},
+  { without = new Set(), clusterId, keepsBinaries = false, ifLost = waysOfDown }: Removal = {},
 ): HostsProvider {
   return {
     ...hostsProvider(cluster, undefined),
@@ -31,10 +33,7 @@ export function downProvider(
         const also = [
           ...(isLost
             ? [`a restore without this host needs: etcd-deploy snapshot restore FILE --gone ${node.name}`]
-            : [
-                `if this host is lost permanently: etcd-deploy down --without ${node.name}`,
-                `or, to restore a snapshot without it: etcd-deploy snapshot restore --replace FILE --gone ${node.name}`,
-              ]),
+            : ifLost(node.name)),
           `if this host ever starts again, its member accepts writes; to stop it, run there as root: systemctl disable --now ${cluster.service.name}`,
         ]
         const isAway = isLost || mayBeLost(cluster, node.name, seen)
@@ -48,4 +47,11 @@ export function downProvider(
     prepare: () =>
       Promise.resolve({ cluster, formation: { kind: 'bootstrap', token: '' }, members: new Map(), keepsBinaries }),
   }
+}
+
+function waysOfDown(name: string): string[] {
+  return [
+    `if this host is lost permanently: etcd-deploy down --without ${name}`,
+    `or, to restore a snapshot without it: etcd-deploy snapshot restore --replace FILE --gone ${name}`,
+  ]
 }

@@ -8,18 +8,23 @@ import { contextOf, type Session } from './session.ts'
 
 interface Ending {
   moreProblems?: ((seen: ObservedState) => Problem[]) | undefined
-  keepsBinaries?: boolean
+  /** A restore ends the members, and still needs their binaries. */
+  isRestoring?: boolean
 }
 
 /** Removes the members of the cluster with this ID from the hosts of the session, and renames their data. */
 export async function endMembers(
   session: Session,
   clusterId: string,
-  { moreProblems = () => [], keepsBinaries = false }: Ending = {},
+  { moreProblems = () => [], isRestoring = false }: Ending = {},
 ): Promise<void> {
   const { default: playbook } = await import('../../playbooks/down.ts')
   const stages = playbook({ purge: false }).stages.map((stage) => ({ ...stage, name: 'the old cluster is removed' }))
-  const provider = downProvider(session.cluster, { clusterId, keepsBinaries })
+  const provider = downProvider(session.cluster, {
+    clusterId,
+    keepsBinaries: isRestoring,
+    ...(isRestoring && { ifLost }),
+  })
   const check = (now: ObservedState): Problem[] => [
     ...provider.check(now),
     ...checkClusterId(now, clusterId),
@@ -28,4 +33,8 @@ export async function endMembers(
   const { seen } = await converge(stages, { ...provider, check, certainToChange: true }, contextOf(session))
   for (const { hosts, folders } of setAsideAt(session.cluster, seen))
     session.emit({ type: 'note', message: `${hosts.join(', ')}: the old data is kept in ${folders.join(' and ')}` })
+}
+
+function ifLost(name: string): string[] {
+  return [`if this host is dead or switched off, run the same command again with ${name} in --gone`]
 }

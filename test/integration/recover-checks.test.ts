@@ -1,4 +1,4 @@
-import { renameSync, rmSync } from 'node:fs'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ClusterStatus } from '../../src/commands/status/model.ts'
@@ -58,6 +58,12 @@ test.runIf(isIncluded('checks before a restore'))(
     )
     await expectDone(site.run(advised(refused, /^exec/)))
     site.edit({ settings: { 'quota-backend-bytes': '64MiB' } })
+
+    const copy = join(site.folder, 'db')
+    writeFileSync(copy, Buffer.from(await hostOutput('node1', 'gzip </var/lib/etcd/member/snap/db | base64'), 'base64'))
+    const fromCopy = [...recover.slice(0, -1), '--from', copy]
+    await expectEnd(site.run(fromCopy), 1, /--skip-hash-check/)
+    await expectEnd(site.run([...fromCopy, '--skip-hash-check']), 3, /compared all keys[^]*--yes/)
 
     await killAfter(site, recover, 'restore the snapshot')
     await hideHosts(['node3'])

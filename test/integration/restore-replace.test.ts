@@ -58,9 +58,10 @@ test.runIf(included)('a restore continues without hosts that are dead, or die me
   const file = join(site.folder, 'saved.db')
   await putKeys('node1')
   await expectDone(site.run(['snapshot save', file]))
-  await hideHosts(['node4'])
-  await hostOutput('node4', 'systemctl stop etcd')
   const command = ['snapshot restore', '--replace', file, '--yes']
+  await hideHosts(['node4'], '22,2379')
+  await expectEnd(site.run([...command, '--gone', 'node4']), 3, /not gone: the other members are connected to it/)
+  await hostOutput('node4', 'systemctl stop etcd')
   const dead = await expectRefused(hosts, () => site.run(command), 3, /node4 \S+ cannot be reached/)
   const [, ...words] = [...advised(dead, /--gone node4/), '--yes']
   await killAfter(site, ['snapshot', 'restore', ...words], 'start the member')
@@ -68,12 +69,17 @@ test.runIf(included)('a restore continues without hosts that are dead, or die me
 
   // The new cluster accepts a write before it loses a host.
   await hostOutput('node1', `${ownEtcdctl} --command-timeout=30s put meanwhile yes`)
-  const showNode3 = await hideHosts(['node3'])
   await hostOutput('node3', 'systemctl stop etcd')
+  const showNode3 = await hideHosts(['node3'])
   const died = await expectEnd(site.run(['snapshot restore', ...words]), 3, /node3 \S+ cannot be reached/)
-  await expectEnd(site.run(advised(died, /--gone node3,node4/)), 0, /formed again without its dead hosts/)
+  const again = advised(died, /--gone node3,node4/)
+  // After an interruption, a boot starts the members again, and they accept another write.
+  await site.run(again, { killAtStep: 'run' })
+  await Promise.all((['node1', 'node2'] as const).map((host) => hostOutput(host, 'systemctl start etcd')))
+  await hostOutput('node1', `${ownEtcdctl} --command-timeout=30s put meanwhile again`)
+  await expectEnd(site.run(again), 0, /formed again without its dead hosts/)
   expect(nodesInFile(site)).toEqual(['node1', 'node2'])
-  expect(await dataOn('node2')).toEqual({ revision: 2_000_000_006, keys: 121 })
+  expect(await dataOn('node2')).toEqual({ revision: 2_000_000_007, keys: 121 })
   await showNode3()
   await expectEnd(site.run(['member remove', 'node3']), 0, /old data is kept/)
   expect((await storeOf(site)).ended).toMatchObject([{ name: 'node4', gone: true }])
@@ -84,5 +90,5 @@ test.runIf(included)('a restore continues without hosts that are dead, or die me
   await expectDone(site.run([...advised(down, /--without/), '--yes']))
   const without = await expectRefused(['node1'], () => site.run(['snapshot restore', file]), 3, /restore without it/)
   await expectDone(site.run(advised(without, /--gone node2/)))
-  expect(await dataOn('node1')).toEqual({ revision: 3_000_000_006, keys: 120 })
+  expect(await dataOn('node1')).toEqual({ revision: 3_000_000_007, keys: 120 })
 })

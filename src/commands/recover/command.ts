@@ -10,6 +10,7 @@ export interface RecoverOptions extends OperationOptions {
   /** Names of members, separated by commas. */
   gone?: string
   from?: string
+  skipHashCheck?: true
 }
 
 /**

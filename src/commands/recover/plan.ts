@@ -18,7 +18,14 @@ import { checkGone, checkSilent, confirmGone, namedGone } from '../../session/re
 import { namesOf } from '../../session/restore/members.ts'
 import { checkOldMembers, warnOfReplaced } from '../../session/restore/old-cluster.ts'
 import { checkSameCa, presentClusterId, updateOlderPki } from '../../session/restore/older-pki.ts'
-import { goneOption, isRaised, recordOf, reportNewCluster, withoutGoneNodes } from '../../session/restore/plan.ts'
+import {
+  goneOption,
+  isRaised,
+  recordOf,
+  refuseLiveRun,
+  reportNewCluster,
+  withoutGoneNodes,
+} from '../../session/restore/plan.ts'
 import { restorationOf, type Restoration } from '../../session/restore/recorded.ts'
 import { raiseFor } from '../../session/restore/revision.ts'
 import { situationOf, type Situation } from '../../session/restore/situation.ts'
@@ -31,6 +38,7 @@ import { expectedData } from './expected-data.ts'
 import { findSources, takeNewest } from './sources.ts'
 
 export async function planRecovery(whole: Session, options: RecoverOptions, found: Found): Promise<Plan> {
+  await refuseLiveRun(whole)
   const store = await openPki(whole.cluster.pki.dir, whole.cluster.name)
   const now = situationOf(whole, found, store, presentClusterId(whole.cluster, found.seen, store))
   const { session, seen, clusterId, survivors, earlier, settled, hasEnded } = now
@@ -39,7 +47,9 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
   const named = namedGone(options)
   const from = options.from ?? earlier?.from
   const command = `etcd-deploy recover${goneOption(now)}${namedInventory(options)}`
-  const finish = from === undefined ? command : `${command} --from ${quoted(from)}`
+  const skipHashCheck = options.skipHashCheck === true
+  const unproven = skipHashCheck ? ' --skip-hash-check' : ''
+  const finish = from === undefined ? command : `${command} --from ${quoted(from)}${unproven}`
   const record = await recordOf(whole, found, now, { name: operationNames.recover, finish, args: { from } })
   return {
     record,
@@ -63,7 +73,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
         await confirmGone(now, named, finish)
         return rescueWrites(now)
       }
-      const search = { seen, clusterId, from, command }
+      const search = { seen, clusterId, from, command, skipHashCheck }
       const sources = await findSources(session, search)
       if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))
         throw noChoice('no host has data or a backup of this cluster', sources, command)
@@ -85,7 +95,10 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
 }
 
 function nothingToRecover({ cluster }: Session, options: RecoverOptions, { store, survivors }: Situation): DeployError {
-  const source = options.from === undefined || survivors.includes(options.from) ? undefined : quoted(options.from)
+  const source =
+    options.from === undefined || survivors.includes(options.from)
+      ? undefined
+      : `${quoted(options.from)}${options.skipHashCheck === true ? ' --skip-hash-check' : ''}`
   const restore = (what: string): string => `etcd-deploy snapshot restore ${what}${namedInventory(options)}`
   const ofEmptyHosts = [
     `to form a new cluster from a snapshot${store === undefined ? ', with a new CA for all clients' : ''}: ${restore(source ?? 'FILE')}`,

@@ -1,12 +1,18 @@
-import { copyFileSync, existsSync, rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { resolve } from 'node:path'
 
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { DeployError, usageError } from '../../errors.ts'
-import { servedRevision, snapshotStatus, type SnapshotStatus } from '../../etcd/snapshot-status.ts'
+import {
+  servedRevision,
+  snapshotStatus,
+  snapshotToRestore,
+  type SnapshotToRestore,
+} from '../../etcd/snapshot-status.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
+import { isRead } from '../../preflight/data/snapshot.ts'
 import { backupRemarks, newestGood } from '../../session/backup/choose-backup.ts'
 import { fetchTested } from '../../session/backup/fetch-backup.ts'
 import { readBackups, type BackupJson } from '../../session/backup/read-backups.ts'
@@ -15,7 +21,7 @@ import { copyDatabase, copyPath } from '../../session/restore/copy-database.ts'
 import { LiveSum } from '../../session/restore/live-sum.ts'
 import { survivorsOf } from '../../session/restore/members.ts'
 import type { DataFile } from '../../session/restore/recorded.ts'
-import { testFile } from '../../session/restore/test-file.ts'
+import { copyWithChecksum, testFile } from '../../session/restore/test-file.ts'
 import type { Session } from '../../session/session.ts'
 import { withLocks } from '../../session/with-locks.ts'
 import { unpackedSnapshot } from '../../session/snapshot/unpack.ts'
@@ -26,14 +32,18 @@ export interface Search {
   seen: ObservedState
   clusterId: string
   from: string | undefined
+  skipHashCheck: boolean
   /** The command line without `--from`. */
   command: string
 }
 
-export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; snapshot?: SnapshotStatus }
+export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; snapshot?: SnapshotToRestore }
 
 /** Lists the survivors, the newest backups of this and the previous cluster, and the source that the user has named. Changes no host. */
-export async function findSources(session: Session, { seen, clusterId, from }: Search): Promise<Found[]> {
+export async function findSources(
+  session: Session,
+  { seen, clusterId, from, skipHashCheck }: Search,
+): Promise<Found[]> {
   const { cluster } = session
   const survivors = survivorsOf(cluster, seen).map((name): Found => {
     const revision = reached(seen, name)?.etcd?.status?.revision
@@ -62,7 +72,8 @@ export async function findSources(session: Session, { seen, clusterId, from }: S
     })
   const found = [...survivors, ...backups]
   if (from === undefined || found.some(({ name }) => name === from)) return found
-  if (existsSync(from)) return [...found, await localFile(from, copyPath(cluster, clusterId, 'unpacked'))]
+  if (existsSync(from))
+    return [...found, await localFile(from, copyPath(cluster, clusterId, 'unpacked'), skipHashCheck)]
   throw usageError(`--from ${from}: no survivor, backup or file has this name`, [
     ...found.map(({ name }) => `--from ${name}`),
     '--from FILE, for a snapshot on the controller',
@@ -98,12 +109,12 @@ export async function takeNewest(whole: Session, found: readonly Found[], search
         next: ['to start them without a recovery: etcd-deploy up'],
       })
     refuse(session, problems)
-    return { label: chosen.label, file: snapshot.file, sha256: snapshot.sha256, revision: servedRevision(snapshot) }
+    return { label: chosen.label, file: snapshot.file, sha256: snapshot.sha256, revision: revisionOf(snapshot) }
   })
 }
 
 /** Tests a file, or fetches and tests a backup. The source keeps the result, so that a backup is fetched only once. */
-export async function readable(session: Session, source: Found): Promise<SnapshotStatus> {
+export async function readable(session: Session, source: Found): Promise<SnapshotToRestore> {
   const { name, backup, remarks = [], snapshot } = source
   if (snapshot !== undefined) {
     await testFile(session, snapshot)
@@ -111,7 +122,8 @@ export async function readable(session: Session, source: Found): Promise<Snapsho
   }
   if (backup === undefined) throw new Error(`${name} is no backup`)
   refuse(session, remarks)
-  source.snapshot = snapshotStatus(await fetchTested(session, backup))
+  source.snapshot = snapshotToRestore(await fetchTested(session, backup), {})
+  if (!isRead(source.snapshot)) await testFile(session, source.snapshot)
   return source.snapshot
 }
 
@@ -130,13 +142,20 @@ function readCopy(file: string): Pick<Found, 'snapshot' | 'revision' | 'keys' | 
   }
 }
 
-/** Keeps the unpacked form of a packed file, which a resumed run needs. */
-async function localFile(name: string, unpacked: string): Promise<Found> {
+/** Keeps a copy of a file that is packed or has no checksum, which a resumed run needs. */
+async function localFile(name: string, copy: string, skipHashCheck: boolean): Promise<Found> {
   const { path, remove } = await unpackedSnapshot(name)
   try {
-    if (path !== name) copyFileSync(path, unpacked)
-    return { kind: 'file', name, label: resolve(name), ...read(path === name ? name : unpacked) }
+    const given = snapshotToRestore(path, { skipHashCheck })
+    const snapshot = path === name && given.isProven ? given : copyWithChecksum(given, copy)
+    const keys = snapshot.totalKeys ?? null
+    return { kind: 'file', name, label: resolve(name), snapshot, revision: revisionOf(snapshot), keys }
   } finally {
     await remove()
   }
+}
+
+/** Returns 0 for a file that only etcd's own tools can read. */
+function revisionOf({ file, revision, totalSizeBytes }: SnapshotToRestore): number {
+  return revision === undefined || totalSizeBytes === undefined ? 0 : servedRevision({ file, revision, totalSizeBytes })
 }

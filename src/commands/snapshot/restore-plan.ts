@@ -6,7 +6,7 @@ import { refuse } from '../../engine/refuse.ts'
 import { snapshotToRestore } from '../../etcd/snapshot-status.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import { openPki } from '../../pki/open.ts'
-import { checkSnapshotFits } from '../../preflight/data/snapshot.ts'
+import { checkSnapshotFits, isRead } from '../../preflight/data/snapshot.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { mayBeLost } from '../../preflight/lost-host.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
@@ -19,7 +19,14 @@ import { formCluster, startOver } from '../../session/restore/form.ts'
 import { checkGone, confirmGone, namedGone } from '../../session/restore/gone.ts'
 import { checkOldMembers, warnOfReplaced } from '../../session/restore/old-cluster.ts'
 import { checkSameCa, presentClusterId, updateOlderPki } from '../../session/restore/older-pki.ts'
-import { goneOption, isRaised, recordOf, reportNewCluster, withoutGoneNodes } from '../../session/restore/plan.ts'
+import {
+  goneOption,
+  isRaised,
+  recordOf,
+  refuseLiveRun,
+  reportNewCluster,
+  withoutGoneNodes,
+} from '../../session/restore/plan.ts'
 import { restorationOf, type Restoration } from '../../session/restore/recorded.ts'
 import { raiseFor } from '../../session/restore/revision.ts'
 import { checkSameMembers, situationOf, type Situation } from '../../session/restore/situation.ts'
@@ -33,6 +40,7 @@ import type { RestoreOptions } from './restore.ts'
 import type { Given, Source } from './source.ts'
 
 export async function planRestore(whole: Session, options: RestoreOptions, given: Given, found: Found): Promise<Plan> {
+  await refuseLiveRun(whole)
   const store = await openPki(whole.cluster.pki.dir, whole.cluster.name)
   const present = presentClusterId(whole.cluster, found.seen, store)
   const replaces = options.replace === true
@@ -67,7 +75,7 @@ export async function planRestore(whole: Session, options: RestoreOptions, given
       await confirmGone(now, named, finish)
       if (settled !== undefined) return rescueWrites(now)
       if (clusterId !== undefined) {
-        if (source.kind === 'file') await testFile(session, snapshot)
+        if (source.kind === 'file' || !isRead(snapshot)) await testFile(session, snapshot)
         warnOfReplaced(session, record)
         await confirmReplacing(now, source, options)
         await updateOlderPki(now)

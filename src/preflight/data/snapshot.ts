@@ -1,4 +1,5 @@
 import { refusal, type Problem } from '../../engine/problem.ts'
+import { DeployError } from '../../errors.ts'
 import type { SnapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { compareVersions, minorSeries } from '../../etcd/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -12,7 +13,20 @@ export type SnapshotFacts = Pick<
 
 /** Reasons why the cluster of this inventory could not serve the data of a snapshot. */
 export function checkSnapshotFits(cluster: Cluster, snapshot: SnapshotFacts): Problem[] {
-  return [checkSnapshotVersion, checkAuth, checkQuota].flatMap((check) => check(cluster, snapshot))
+  return [checkSnapshotVersion, checkAuth, checkQuota]
+    .flatMap((check) => check(cluster, snapshot))
+    .concat(unchecked(snapshot))
+}
+
+/** False if the checksum is correct, but the controller cannot read the database. */
+export function isRead({ totalSizeBytes }: SnapshotFacts): boolean {
+  return totalSizeBytes !== undefined
+}
+
+function unchecked(snapshot: SnapshotFacts): Problem[] {
+  if (isRead(snapshot)) return []
+  const message = `etcd-deploy cannot read the database in ${snapshot.file}, so its release and authentication were not checked`
+  return [{ error: new DeployError({ message }), warning: true }]
 }
 
 /** Refuses data of a newer minor version, because etcd would not start with it. */

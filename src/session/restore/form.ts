@@ -12,7 +12,7 @@ import { deliverIfAny } from '../delivery/if-any.ts'
 import { endMembers } from '../end-members.ts'
 import type { RunAbout } from '../operation/run.ts'
 import { namedInventory, type ChangeOptions } from '../options.ts'
-import { runStages } from '../run-stages.ts'
+import { runStages, warnOfUnfinished } from '../run-stages.ts'
 import { contextOf, type Session } from '../session.ts'
 import { withLocks } from '../with-locks.ts'
 import { proveWrites } from './prove-writes.ts'
@@ -36,15 +36,14 @@ export async function formCluster(
 ): Promise<Outcome<ObservedState>> {
   const { cluster } = session
   const { intent } = about
-  const { clusterId, gone, source, rescued, raise } = restorationOf(intent.operation)
+  const { source, rescued, raise } = restorationOf(intent.operation)
   const data =
     rescued === undefined && snapshot !== undefined ? snapshot : recordedData(intent.operation, rescued ?? source)
   const restores = { ...data, ...(raise !== undefined && { raise }) }
-  const store = await openPki(cluster.pki.dir, cluster.name)
-  if (clusterId !== undefined && store?.formed?.clusterId === clusterId) {
-    await endMembers(session, clusterId, { moreProblems, keepsBinaries: true })
-    await store.close(new Date(), gone)
-  } else if (gone.length > 0) await endAbandoned(session, gone)
+  await endEarlier(session, intent.operation, moreProblems).catch(async (error: unknown) => {
+    if (!session.signal.aborted) await warnOfUnfinished(session)
+    throw error
+  })
 
   const { default: playbook } = await import('../../../playbooks/up.ts')
   const running = { ...about, may: 'form', restores, intent: { ...intent, stays: true } } as const
@@ -60,6 +59,20 @@ export async function formCluster(
   await deliverOrWarn(session, options)
   if (rejection !== undefined) throw rejection
   return outcome
+}
+
+async function endEarlier(
+  session: Session,
+  record: OperationRecord,
+  moreProblems: Forming['moreProblems'],
+): Promise<void> {
+  const { cluster } = session
+  const { clusterId, gone } = restorationOf(record)
+  const store = await openPki(cluster.pki.dir, cluster.name)
+  if (clusterId !== undefined && store?.formed?.clusterId === clusterId) {
+    await endMembers(session, clusterId, { moreProblems, isRestoring: true })
+    await store.close(new Date(), gone)
+  } else if (gone.length > 0) await endAbandoned(session, gone)
 }
 
 function recordedData({ controller, finish }: OperationRecord, data: DataFile | undefined): SnapshotToRestore {

@@ -1,17 +1,20 @@
 import { hostOf } from '../../engine/observe.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { HostSilent, refusedError, usageError } from '../../errors.ts'
-import { clientUrls } from '../../etcd/urls.ts'
+import { quorumOf } from '../../etcd/quorum.ts'
+import { clientUrls, peerUrl } from '../../etcd/urls.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { nodeEntry } from '../../inventory/source/node-entry.ts'
 import { askCluster } from '../../observe/ask-cluster.ts'
-import type { ObservedState } from '../../observe/state.ts'
+import { isHealthy, memberList } from '../../observe/members.ts'
+import { hasPeerConnection } from '../../observe/network/peer-connections.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
 import { confirmedOr } from '../confirm.ts'
 import { seeEnded } from '../forget-ended.ts'
 import type { Session } from '../session.ts'
-import { isAmong, namesOf } from './members.ts'
+import { isAmong, namesOf, survivorsOf } from './members.ts'
 import type { Situation } from './situation.ts'
 
 /** The hosts that the user has confirmed with `--gone`. */
@@ -33,6 +36,7 @@ export function checkGone(
   return firstProblems([
     () => checkSilent({ ...whole.cluster, nodes }, all),
     () => checkGoneNames(named, now.gone, now.session.cluster),
+    () => checkStillConnected(whole.cluster, all, now.settled === undefined ? now.gone : now.missing),
     () => checkReallyGone(now),
   ])
 }
@@ -59,13 +63,34 @@ export function checkGoneNames(named: readonly string[], gone: readonly Node[], 
     })
 }
 
+/** A cluster that serves shows which of its members live, also if neither the controller nor any client port reaches them. */
+export function checkStillConnected(cluster: Cluster, all: ObservedState, gone: readonly Node[]): Problem[] {
+  const hosts = reachedHosts(all).map(([, on]) => on)
+  if (gone.length === 0 || !hosts.some((on) => isHealthy(on))) return []
+  const voters = memberList(all)?.filter(({ isLearner }) => !isLearner).length ?? cluster.nodes.length
+  const left = hosts.filter((on) => on.process !== undefined && on.etcd?.status?.isLearner !== true).length
+  const isMinority = left < quorumOf(voters)
+  const alive = gone.filter((member) => isMinority || hasPeerConnection(all, [peerUrl(cluster, member)]))
+  if (alive.length === 0) return []
+  return refusalOn(namesOf(alive).join(', '), {
+    message: isMinority
+      ? `these members are not all gone: the cluster serves, although only ${left} of its ${voters} voters run on hosts that answer`
+      : 'this member is not gone: the other members are connected to it',
+    tried: 'read a key through the other members, and list their peer connections',
+    next: [
+      'repair the network to each host, or switch it off',
+      'if it has died just now, run the same command again in a minute',
+    ],
+  })
+}
+
 /** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
 async function checkReallyGone(now: Situation): Promise<Problem[]> {
-  const { session, survivors, clusterId, hasEnded } = now
+  const { session, seen, clusterId, hasEnded } = now
   // A member that an earlier run has given up must not keep the new cluster from being completed.
   const gone = now.settled === undefined ? now.gone : now.missing
   const { cluster, connections, signal } = session
-  const node = cluster.nodes.find(({ name }) => survivors.includes(name))
+  const node = cluster.nodes.find(({ name }) => survivorsOf(cluster, seen).includes(name))
   const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
   const [states, asked] = await Promise.all([
     seeEnded(session, gone),

@@ -3,10 +3,12 @@ import { initialCluster } from '../../etcd/urls.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import { recordedOperation } from '../../preflight/operation/unfinished.ts'
 import { removeFromInventory } from '../inventory/remove-nodes.ts'
+import { liveRun } from '../live-run.ts'
 import { beginOperation } from '../operation/record.ts'
 import type { Found, Plan } from '../operation/run.ts'
 import { tellEndpoints } from '../print-cluster.ts'
 import type { Session } from '../session.ts'
+import { withLocks } from '../with-locks.ts'
 import { isAmong, namesOf } from './members.ts'
 import type { Restoration } from './recorded.ts'
 import { highestRevision } from './revision.ts'
@@ -34,26 +36,28 @@ export function goneOption({ gone }: Pick<Situation, 'gone'>): string {
   return gone.length === 0 ? '' : ` --gone ${namesOf(gone).join(',')}`
 }
 
-/** Deletes the nodes of dead hosts from the inventory. */
-export function withoutGoneNodes(
-  whole: Session,
-  { session: { cluster }, gone }: Situation,
-): Pick<Plan, 'editInventory'> {
+/** A restore may end the record of another operation, but not while that operation runs. */
+export async function refuseLiveRun(session: Session): Promise<void> {
+  const other = await liveRun(session)
+  if (other !== undefined) throw other
+}
+
+/** Writes the record, and deletes the nodes of dead hosts from the inventory. The locks prove that no other run has begun during the questions. */
+export function withoutGoneNodes(whole: Session, { session, gone }: Situation): Pick<Plan, 'editInventory'> {
+  const { cluster } = session
+  // The user has confirmed that these hosts are gone.
+  const ask = { ...whole.ask, confirm: () => Promise.resolve(true) }
+  const dead = whole.cluster.nodes.filter((node) => isAmong(gone, node))
+  const open = { message: `${cluster.file} still has ${namesOf(dead).join(', ')}`, next: 'edit it, then:' }
   return {
-    editInventory: async (keep) => {
-      // The user has confirmed that these hosts are gone.
-      const ask = { ...whole.ask, confirm: () => Promise.resolve(true) }
-      const dead = whole.cluster.nodes.filter((node) => isAmong(gone, node))
-      if (
-        dead.length === 0 ||
-        (await removeFromInventory({ ...whole, ask }, dead, (edit) => keep({ edit }))) === 'edited'
-      )
-        return { cluster }
-      return {
-        cluster,
-        open: { message: `${cluster.file} still has ${namesOf(dead).join(', ')}`, next: 'edit it, then:' },
-      }
-    },
+    editInventory: (keep) =>
+      withLocks(session, async () => {
+        const isEdited =
+          dead.length === 0 ||
+          (await removeFromInventory({ ...whole, ask }, dead, (edit) => keep({ edit }))) === 'edited'
+        await keep()
+        return isEdited ? { cluster } : { cluster, open }
+      }),
   }
 }
 

@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 
+import { refuse } from '../../engine/refuse.ts'
 import { envValues } from '../../etcd/env-file.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { idsOfNewCluster } from '../../etcd/member-ids.ts'
@@ -12,27 +13,34 @@ import { ownershipOf } from '../../observe/ownership.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import { openPki } from '../../pki/open.ts'
 import type { RecordedMember } from '../../pki/state.ts'
+import { checkQuota } from '../../preflight/data/snapshot.ts'
 import { endMembers } from '../end-members.ts'
 import type { Session } from '../session.ts'
 import { withLocks } from '../with-locks.ts'
 import { copyDatabase, copyPath } from './copy-database.ts'
+import { largestDatabase } from './database-sizes.ts'
 import { survivorsOf } from './members.ts'
 import type { DataFile, Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
+import { checkSpace } from './space.ts'
 import { stopMembers } from './stop-members.ts'
 
 /**
  * If a host dies while the new cluster is formed, the others start over without it, as their data lists it as a member. If they have had a
- * quorum, clients may have written already. Then this function stops them, and returns their newest data as the source.
+ * quorum, clients may have written already. Then this function stops them, and returns their newest data as the source. Each run does so while
+ * that data is in place, because a boot starts the members again.
  */
 export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
-  const { session: whole, seen, missing, hasEnded, earlier } = now
+  const { session: whole, seen, hasEnded, earlier } = now
   const { cluster } = whole
   const served = reachedHosts(seen)
     .filter(([name, on]) => on.files.has(layoutOf(cluster).wasReady) && survivorsOf(cluster, seen).includes(name))
     .map(([name]) => name)
   const attempt = abandonedAttempt(cluster, seen)
-  if (!hasEnded || missing.length === 0 || served.length === 0 || attempt === undefined) return {}
+  if (!hasEnded || attempt === undefined) return {}
+  const data = await largestDatabase(whole, survivorsOf(cluster, seen))
+  refuse(whole, [...checkQuota(cluster, data), ...(await checkSpace(whole, seen, data.sizeBytes))])
+  if (served.length === 0) return {}
   return withLocks(whole, async (session) => {
     await stopMembers(session, seen)
     const copies: DataFile[] = []
@@ -59,7 +67,7 @@ export async function endAbandoned(session: Session, gone: readonly RecordedMemb
   const members = gone.filter((member) => peerUrls.includes(peerUrl(cluster, member)))
   // First, as the hosts no longer show the attempt afterwards.
   await (await openPki(cluster.pki.dir, cluster.name))?.abandon({ clusterId, token, members }, new Date())
-  await endMembers(session, clusterId, { keepsBinaries: true })
+  await endMembers(session, clusterId, { isRestoring: true })
 }
 
 interface Attempt {

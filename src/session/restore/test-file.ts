@@ -2,18 +2,42 @@ import { randomBytes } from 'node:crypto'
 import { appendFileSync, chmodSync, copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { refusedError } from '../../errors.ts'
+import { DeployError, refusedError } from '../../errors.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { seeHosts } from '../../observe/hosts.ts'
 import { isHealthy, isLeader } from '../../observe/members.ts'
 import { reachedHosts } from '../../observe/state.ts'
-import { testBeforeRestore, type Tested } from '../backup/test-restore.ts'
+import { isRead } from '../../preflight/data/snapshot.ts'
+import { testBeforeRestore, testRestore, type Tested } from '../backup/test-restore.ts'
 import type { Session } from '../session.ts'
 import { snapshotFolder } from '../snapshot/folder.ts'
 
-/** Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it. */
+/**
+ * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless the controller cannot
+ * read it either: then nothing has checked the file for which a cluster would end.
+ */
 export function testFile(session: Session, snapshot: SnapshotToRestore): Promise<void> {
-  return withUpload(session, snapshot, (tested) => testBeforeRestore(session, tested))
+  return withUpload(session, snapshot, async (tested) => {
+    if (isRead(snapshot)) return testBeforeRestore(session, tested)
+    const message = await testRestore(session, tested).catch((error: unknown) => {
+      if (error instanceof DeployError)
+        error.next.splice(
+          0,
+          Infinity,
+          'use another snapshot; if only the host is the cause, fix it and run the same command again',
+        )
+      throw error
+    })
+    session.emit({ type: 'note', message })
+  })
+}
+
+/** Copies a file. With its checksum at the end, the copy of a member's own file is an ordinary snapshot. */
+export function copyWithChecksum({ file, isProven, sha256 }: SnapshotToRestore, copy: string): SnapshotToRestore {
+  copyFileSync(file, copy)
+  chmodSync(copy, 0o600)
+  if (!isProven) appendFileSync(copy, Buffer.from(sha256, 'hex'))
+  return snapshotToRestore(copy, {})
 }
 
 /** Prepares the test of a file on the host of a follower, which has less to do than the leader. */
@@ -28,13 +52,9 @@ export async function withUpload<T>(
   const upload = ({ file, sizeBytes, sha256 }: SnapshotToRestore): Promise<T> =>
     test({ host, upload: { kind: 'file', path: file, size: sizeBytes, sha256 } })
   if (snapshot.isProven) return upload(snapshot)
-  // With its checksum at the end, the copy of a member's own file is an ordinary snapshot.
   const complete = join(snapshotFolder(session.cluster), `test-${randomBytes(4).toString('hex')}.db`)
   try {
-    copyFileSync(snapshot.file, complete)
-    chmodSync(complete, 0o600)
-    appendFileSync(complete, Buffer.from(snapshot.sha256, 'hex'))
-    return await upload(snapshotToRestore(complete, {}))
+    return await upload(copyWithChecksum(snapshot, complete))
   } finally {
     rmSync(complete, { force: true })
   }

@@ -10,7 +10,7 @@ import { DeployError } from '../../../../src/errors.ts'
 import type { FileSeen, HostSeen, ObservedState, ReachedHost } from '../../../../src/observe/state.ts'
 import { checkClusterId } from '../../../../src/preflight/data/other-cluster.ts'
 import { beginOperation } from '../../../../src/session/operation/record.ts'
-import { checkGoneNames, checkSilent } from '../../../../src/session/restore/gone.ts'
+import { checkGoneNames, checkSilent, checkStillConnected } from '../../../../src/session/restore/gone.ts'
 import { missingMembers, namesOf, oldMembers } from '../../../../src/session/restore/members.ts'
 import { remainderOf } from '../../../../src/session/restore/old-cluster.ts'
 import { isUntouched } from '../../../../src/session/restore/recorded.ts'
@@ -121,4 +121,12 @@ test('only a CA rotation continues after a recovery', () => {
 
 test.each(['recover', 'snapshot restore', 'snapshot restore --replace'])('no restore ends an unfinished %s', (name) => {
   expect(remainderOf(beginOperation({ name, args: {}, finish: '' }))).toBe('in the way')
+})
+
+test.each<[string, ObservedState, number, string]>([
+  ['a minority serves', seen(host(of, 'node1')), 1, 'only 1 of its 3 voters'],
+  ['a majority serves', seen(host(of, 'node1'), host(of, 'node2')), 2, 'accepted'],
+  ['no member serves', seen(unhealthy({ leader: undefined })), 1, 'accepted'],
+])('the check of gone members, if %s', (_, state, left, result) => {
+  expect(text(checkStillConnected(of, state, of.nodes.slice(left)))).toContain(result)
 })

@@ -4,7 +4,12 @@ import { allWaves } from '../../../../src/engine/plan.ts'
 import { hasMemberData } from '../../../../src/observe/member-data.ts'
 import { isHealthy } from '../../../../src/observe/members.ts'
 import { checkNoCluster, checkSameSnapshot } from '../../../../src/commands/snapshot/restore-checks.ts'
-import { checkAuth, checkQuota, checkSnapshotVersion } from '../../../../src/preflight/data/snapshot.ts'
+import {
+  checkAuth,
+  checkQuota,
+  checkSnapshotFits,
+  checkSnapshotVersion,
+} from '../../../../src/preflight/data/snapshot.ts'
 import { reached, type ObservedState } from '../../../../src/observe/state.ts'
 import { initialCluster } from '../../../../src/etcd/urls.ts'
 import { checkSameMembers } from '../../../../src/session/restore/situation.ts'
@@ -96,4 +101,10 @@ test('the unused end of a copied database does not count for the quota', () => {
   const copy = { file: '/db', sizeBytes: 17 * 2 ** 20 }
   expect(checkQuota(small, { ...copy, totalSizeBytes: 2 ** 20 })).toEqual([])
   expect(errorsOf(checkQuota(small, copy))[0]).toMatchObject({ exitCode: 3 })
+})
+
+test('checks that cannot read the database say so', () => {
+  expect(checkSnapshotFits(of, restores)).toMatchObject([
+    { warning: true, error: { message: expect.stringContaining('were not checked') } },
+  ])
 })
