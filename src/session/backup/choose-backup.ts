@@ -29,7 +29,7 @@ export function backupRemarks(chosen: BackupJson, all: readonly BackupJson[]): P
     ...skipped.map(({ host, name, revision, suspect }) =>
       warningOn(host, {
         message: `${name} has newer data (revision ${revision}), but is suspect: ${suspect}`,
-        next: `to use it anyway, name it: etcd-deploy snapshot restore ${name}`,
+        next: `to use it anyway, run the same command with ${name} instead of --latest, or recover with --from ${name}`,
       }),
     ),
     ...misdated(chosen, own),
