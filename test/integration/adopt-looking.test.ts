@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { copyFiles, writeFiles } from '../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../found/openssl-ca.ts'
-import { hostOutput, labHost, labReset } from '../lab/lab.ts'
+import { hostOutput, labHost, labReset, stateFiles } from '../lab/lab.ts'
 import { oneRelease } from '../lab/releases/prepare.ts'
 import { siteOf, type FoundSite } from './support/found-site.ts'
 import { handMadeVersion, prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './support/hand-made.ts'
@@ -101,13 +101,15 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))('adopt ADDRESS', { ti
 
   test('reads limits and stop commands of the unit, and needs only one of the given hosts', async () => {
     const lines =
-      '  MemoryMax = 2G\nLimitNOFILE=4096\nLimitNOFILE=65536\nExecStop=/bin/sh -c "kill $MAINPID"\nExecStopPost=/bin/rm -f /run/any'
+      '  MemoryMax = 2G\nNice=5\nOOMScoreAdjust=-999\nLimitNOFILE=4096\nLimitNOFILE=65536\nExecStop=/bin/sh -c "kill $MAINPID"\nExecStopPost=/bin/rm -f /run/any'
     const dropIn = '/etc/systemd/system/etcd.service.d/more.conf'
-    await writeFiles(host, { [dropIn]: `[Service]\n${lines}` })
+    await writeFiles(host, { [dropIn]: `[Unit]\nOnFailure=alert.service\n[Service]\n${lines}` })
     await hostOutput(host, 'systemctl daemon-reload')
     const { members, obstacles } = await look(labHost('node4').address)
+    const printed = await site.runPlain('adopt', labHost(host).address, '--key', stateFiles.key, '--output', 'plain.ts')
     await hostOutput(host, `rm ${dropIn}; systemctl daemon-reload`)
-    expect(members[0]?.tuning).toEqual(['MemoryMax=2G'])
+    expect(members[0]?.tuning).toEqual(['MemoryMax=2G', 'Nice=5', 'OOMScoreAdjust=-999'])
+    expect(printed.stdout).toContain('the new unit will not run OnFailure=alert.service')
     expect(obstacles.map(({ message }) => message)).toEqual([
       expect.stringContaining('runs ExecStopPost=/bin/rm, which'),
     ])

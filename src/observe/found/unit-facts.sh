@@ -19,7 +19,9 @@ unit_facts() { # name of a unit, its control group
   systemctl cat "$1" 2>/dev/null | sed -E ':join; /\\$/{N; s/\\\n/ /; b join;}' | sed -nE '
     s/^[[:space:]]*([A-Za-z]+)[[:space:]]*=[[:space:]]*/\1=/; s/[[:space:]]+$//
     s/^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice)=/limit &/p
-    s/^(LimitNOFILE|IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=/limit &/p'
+    s/^(Nice|OOMScoreAdjust|(CPU|IO)Scheduling[A-Za-z]*|TasksMax|Limit(NOFILE|NPROC|MEMLOCK|CORE|AS|FSIZE))=/limit &/p
+    s/^(OnFailure|OnSuccess|FailureAction|StartLimitAction)=[^ ]/hook &/p
+    s/^(IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=/limit &/p'
   # Only the programs are printed, because their arguments may contain a password.
   systemctl show "$1" -p ExecStartPre -p ExecStartPost 2>/dev/null | sed -n 's/^\([A-Za-z]*\)={ path=\([^ ;]*\).*/hook \1=\2/p'
   # Commands that only end etcd or its container are left out.
