@@ -1,4 +1,4 @@
-import { issuerOf } from '../../observe/found/access.ts'
+import { issuerOf } from '../../observe/found/admission.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
 

@@ -1,6 +1,6 @@
 import { isWildcard, placeIn } from '../../etcd/urls.ts'
-import { signedBy, type Certificate } from '../../pki/certificate.ts'
-import { admits } from './admission.ts'
+import type { Certificate } from '../../pki/certificate.ts'
+import { admits, caFileOf, issuerOf } from './admission.ts'
 import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from './etcd.ts'
 
 /** How programs on its host reach an etcd. The paths are those of the host; without TLS, those of the certificates are empty. */
@@ -21,7 +21,7 @@ export function accessTo(etcd: FoundEtcd, now: Date): FoundAccess {
   if (!url.startsWith('https:') || server === undefined) return { url, etcdctl, ca: '', cert: '', key: '' }
   const client = clientCertificates(etcd, now)[0]
   // Without a CA, etcdctl does not verify the member, which runs on the same host.
-  const ca = server.notAfter > now && isNamed(url, server) ? caOf(etcd, server)?.path : undefined
+  const ca = server.notAfter > now && isNamed(url, server) ? caFileOf(etcd, server)?.path : undefined
   return { url, etcdctl, ca: ca ?? '', cert: client?.cert.path ?? '', key: client?.key ?? '' }
 }
 
@@ -44,18 +44,6 @@ function isNamed(url: string, server: Certificate | undefined): boolean {
   const { address = '' } = placeIn(url) ?? {}
   const names = [...(server?.ipAddresses ?? []), ...(server?.dnsNames ?? [])]
   return names.includes(address) || names.includes(address.replace(/^[^.]+/, '*'))
-}
-
-function caOf(etcd: FoundEtcd, leaf: Certificate): CertificateFile | undefined {
-  const trusted = ['trusted-ca-file', 'ca-file', 'peer-trusted-ca-file', 'peer-ca-file'].flatMap(
-    (flag) => certificateAt(etcd, fileOf(etcd, flag)) ?? [],
-  )
-  return [...trusted, ...etcd.certificates].find(({ chain }) => chain.some((ca) => ca.isCa && signedBy(leaf, ca)))
-}
-
-/** A file may hold several CAs. */
-export function issuerOf(etcd: FoundEtcd, leaf: Certificate): Certificate | undefined {
-  return caOf(etcd, leaf)?.chain.find((ca) => ca.isCa && signedBy(leaf, ca))
 }
 
 export interface ClientCertificate {

@@ -3,7 +3,7 @@ import { signedBy, type Certificate } from '../../pki/certificate.ts'
 import { namesHost } from '../../pki/names-host.ts'
 import { readCrl } from '../../pki/read-crl.ts'
 import type { Revocation } from '../../pki/state.ts'
-import { certificateAt, fileOf, type FoundEtcd } from './etcd.ts'
+import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from './etcd.ts'
 import type { FoundSettings } from './settings.ts'
 
 export type Port = 'client' | 'peer'
@@ -56,15 +56,16 @@ export function admits(etcd: FoundEtcd, leaf: Certificate): boolean {
   )
 }
 
-/** The CA that has signed the server certificate. A bundle may begin with another one. */
-export function issuerOf(etcd: FoundEtcd): Certificate | undefined {
-  const server = leafOf(etcd, 'client')
-  const known = [
-    ...trustedAt(etcd, 'client'),
-    ...trustedAt(etcd, 'peer'),
-    ...etcd.certificates.flatMap(({ chain }) => chain),
-  ]
-  return server && known.find((ca) => ca.isCa && signedBy(server, ca))
+/** The CA that has signed this certificate, by default that of the server. A bundle may begin with another one. */
+export function issuerOf(etcd: FoundEtcd, leaf = leafOf(etcd, 'client')): Certificate | undefined {
+  return leaf && caFileOf(etcd, leaf)?.chain.find((ca) => ca.isCa && signedBy(leaf, ca))
+}
+
+export function caFileOf(etcd: FoundEtcd, leaf: Certificate): CertificateFile | undefined {
+  const trusted = ['trusted-ca-file', 'ca-file', 'peer-trusted-ca-file', 'peer-ca-file'].flatMap(
+    (flag) => certificateAt(etcd, fileOf(etcd, flag)) ?? [],
+  )
+  return [...trusted, ...etcd.certificates].find(({ chain }) => chain.some((ca) => ca.isCa && signedBy(leaf, ca)))
 }
 
 /** The certificate that a port presents. */
