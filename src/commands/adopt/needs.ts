@@ -9,7 +9,7 @@ export function needsOf({ members, isPresumed }: Survey, now: Date): Obstacle[] 
   const all = members.map(({ entry }) => entry.name || entry.id).join(', ')
   const presumed = {
     member: all,
-    message: 'no member told the member list, so these members come from the settings of the running ones',
+    message: 'no member has reported the member list, so these members come from the settings of the running ones',
     next: 'once a member answers, compare them with: etcd-deploy member list',
   }
   return [

@@ -18,7 +18,7 @@ import { reachHosts, type Askable, type Reached, type Reaching } from './reach-h
 export interface Survey {
   clusterId: string
   members: readonly SurveyedMember[]
-  /** No member has told the list, so it comes from their settings. */
+  /** No member has reported the list, so it comes from their settings. */
   isPresumed?: boolean
   isAuthOn: boolean
   /** The first keys of the API that etcd had before version 3. */
@@ -121,10 +121,10 @@ async function listMembers(
     hosts,
   )
   const all = [...hosts.values()].flatMap(({ etcds }) => etcds).filter(({ etcd }) => isSameCluster(first.etcd, etcd))
-  const told = (await Promise.all(all.map(listOf))).find((list) => list !== undefined)
+  const reported = (await Promise.all(all.map(listOf))).find((list) => list !== undefined)
   // One host may have been reached at two addresses.
   const once = new Map(all.map(({ etcd }) => [etcd.ids?.memberId ?? etcd.settings['name'], etcd]))
-  return { list: told ?? presumedMembers([...once.values()]), isPresumed: told === undefined }
+  return { list: reported ?? presumedMembers([...once.values()]), isPresumed: reported === undefined }
 }
 
 /** Without `--port`, the cluster on the usual port, else the only one. */
@@ -151,7 +151,7 @@ function listensAt(etcd: FoundEtcd, port: number): boolean {
     .some((url) => placeIn(url)?.port === port)
 }
 
-/** A loopback address means the host that has told it, never the controller. */
+/** A loopback address means the host that has reported it, never the controller. */
 function addressOf(entry: MemberEntry, given: readonly string[], places: ReadonlyMap<string, string>): string {
   const place = places.get(entry.name) ?? places.get(entry.id)
   if (place !== undefined) return place
