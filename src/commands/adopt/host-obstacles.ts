@@ -12,7 +12,13 @@ export function hostObstacles({ members }: Survey): Obstacle[] {
   return members.flatMap(({ entry, etcd }) =>
     (etcd === undefined
       ? []
-      : [...ofStarter(etcd), ...ofStop(etcd), ...ofProcess(etcd), ...tlsObstacles(etcd, members.length === 1)]
+      : [
+          ...ofStarter(etcd),
+          ...ofStop(etcd),
+          ...ofDynamicUser(etcd),
+          ...ofProcess(etcd),
+          ...tlsObstacles(etcd, members.length === 1),
+        ]
     ).map((fix) => ({ member: entry.name || entry.id, ...fix })),
   )
 }
@@ -27,7 +33,7 @@ export function hostNotes(etcds: ReadonlyMap<NodeName, FoundEtcd>): string[] {
 
 function notesOn({ starter, surroundings }: FoundEtcd): string[] {
   if (starter.kind !== 'unit' || surroundings === undefined) return []
-  const { related, hooks } = surroundings
+  const { related, hooks, closed = [] } = surroundings
   return [
     related.length === 0
       ? `the conversion stops and masks ${starter.name}`
@@ -35,6 +41,7 @@ function notesOn({ starter, surroundings }: FoundEtcd): string[] {
     ...(hooks.length === 0
       ? []
       : [`the new unit will not run ${hooks.join(', ')}; if the host needs them, move them to a unit of their own`]),
+    ...closed.map((path) => `if the member gets another account, the conversion runs chmod o+x ${path}`),
   ]
 }
 
@@ -92,6 +99,17 @@ function ofStop({ starter, surroundings }: FoundEtcd): Fix[] {
     {
       message: `a stop of ${starter.name} runs ${stops.join(', ')}, which may do more than end etcd`,
       next: `remove these lines, which needs no restart: systemctl edit --full ${starter.name}`,
+    },
+  ]
+}
+
+/** systemd keeps the data of such a unit in /var/lib/private, behind a link that it needs for each start. */
+function ofDynamicUser({ starter, surroundings }: FoundEtcd): Fix[] {
+  if (starter.kind !== 'unit' || surroundings?.hasDynamicUser !== true) return []
+  return [
+    {
+      message: `${starter.name} has DynamicUser=yes, so only that unit can reach its data`,
+      next: `on one member at a time: stop it, run useradd --system etcd, set DynamicUser=no and User=etcd with systemctl edit --full ${starter.name}, and start it; then delete the inventory and run adopt again`,
     },
   ]
 }

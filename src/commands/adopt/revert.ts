@@ -82,7 +82,7 @@ function whyNot(cluster: Cluster, name: string, seen: ObservedState, store: PkiS
   if (version !== adopted.version)
     return refused(`it runs etcd ${version} now, and its previous set-up has ${adopted.version}`)
   if (peerUrl(cluster, node) !== adopted.peerUrl)
-    return refused(`its address has changed: the previous set-up has ${adopted.peerUrl}`)
+    return refused(`its peer URL is ${peerUrl(cluster, node)} now, and its previous set-up has ${adopted.peerUrl}`)
   if (store !== undefined && cluster.tls.mode !== 'off' && !store.trusted.includes(1))
     return refused('the members no longer trust the CA of its previous certificates')
   return []

@@ -120,19 +120,22 @@ export function unknownIssuer({ etcd }: ReadMember, { tls }: Cluster): Unkept[] 
   ]
 }
 
-/** The unit has another working directory, and hides some directories of the host. */
-function tokenKeys(_: ReadMember, { service }: Cluster, { settings }: Node): Unkept[] {
+/** The unit has another working directory, and hides some directories of the host. Another account cannot read a private key. */
+function tokenKeys({ etcd }: ReadMember, { service }: Cluster, { settings }: Node): Unkept[] {
   const keys = [...(settings['auth-token'] ?? '').matchAll(/(?:pub|priv)-key=([^,]+)/g)].map(([, file = '']) => file)
   const isHidden = (file: string): boolean => {
     const line = hiddenBy(file)
     return line !== undefined && !service.dropIn.some((each) => each.startsWith(`${line}=`))
   }
-  const lost = keys.filter((file) => !file.startsWith('/') || isHidden(file))
+  const isOfOtherAccount = (file: string): boolean =>
+    !etcd.account.startsWith(`${service.user}:`) &&
+    etcd.settings['auth-token']?.split(',').includes(`priv-key=${file}`) === true
+  const lost = keys.filter((file) => !file.startsWith('/') || isHidden(file) || isOfOtherAccount(file))
   if (lost.length === 0) return []
   return [
     {
       message: `it reads ${lost.join(' and ')} for auth-token, which the unit of etcd-deploy could not read there`,
-      next: `copy the keys to /etc/etcd-keys on each host, readable by ${service.user}, and set their paths in auth-token in the inventory`,
+      next: `copy the keys to /etc/etcd-keys on each host, readable by ${service.user} (useradd --system ${service.user}, if it is new), and set their paths in auth-token in the inventory`,
     },
   ]
 }

@@ -100,6 +100,10 @@ for pid in $(candidates | sort -un); do
   if grep -q '/snap/db (deleted)$' "$process/maps" 2>/dev/null && ! grep -q '/snap/db$' "$process/maps"; then echo 'deleted yes'; fi
   database=$(sed -n 's|^[^/]*\(/.*/member/snap/db\)$|\1|p' "$process/maps" 2>/dev/null | head -n 1)
   if [ "$database" ] && same_file "$root$database" "$database"; then echo "data ${database%/member/snap/db}"; fi
+  above=${database%/member/snap/db}
+  while above=${above%/*}; [ "$above" ]; do
+    case $(stat -Lc %A "$above" 2>/dev/null) in *[-T]) echo "closed $above" ;; esac
+  done
   # The first records of its log have the IDs of cluster and member, for the case that it does not answer.
   # shellcheck disable=SC2012 # What the links point to
   log=$(ls -l "$process/fd" 2>/dev/null | sed -n 's/.* \([0-9]*\) -> .*\.wal$/\1/p' | head -n 1)

@@ -62,6 +62,9 @@ interface Surroundings {
   hooks: readonly string[]
   /** Programs that run when the unit stops, and may do more than end etcd. */
   stops?: readonly string[]
+  hasDynamicUser?: boolean
+  /** The directories above the data that other accounts may not pass. */
+  closed?: readonly string[]
 }
 
 export function readProcesses(output: string): FoundProcess[] {
@@ -113,7 +116,13 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
     isEmbedded: one('embedded') === 'yes',
     ids: readLogIds(Buffer.from(one('log'), 'base64')),
     pod: decoded(one('pod')),
-    surroundings: { related: all('related'), stops: [...new Set(all('stop'))], hooks: [...new Set(all('hook'))] },
+    surroundings: {
+      related: all('related'),
+      stops: [...new Set(all('stop'))],
+      hooks: [...new Set(all('hook'))],
+      hasDynamicUser: one('DynamicUser') === 'yes',
+      closed: all('closed'),
+    },
   }
 }
 

@@ -13,7 +13,7 @@ wrapper_of() {
 }
 unit_facts() { # name of a unit, its control group
   echo "unit $1"
-  systemctl show "$1" -p UnitFileState -p Type -p MainPID 2>/dev/null | sed 's/=/ /'
+  systemctl show "$1" -p UnitFileState -p Type -p MainPID -p DynamicUser 2>/dev/null | sed 's/=/ /'
   fragment=$(property "$1" FragmentPath)
   [ ! -s "$fragment" ] || echo "FragmentPath $fragment"
   systemctl cat "$1" 2>/dev/null | sed -E ':join; /\\$/{N; s/\\\n/ /; b join;}' | sed -nE '

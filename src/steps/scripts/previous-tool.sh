@@ -78,6 +78,7 @@ await_previous() { # seconds
   point_to "$url"
   while ! etcdctl_soon get etcd-deploy/any --keys-only >/dev/null 2>&1; do
     read_seconds; [ "$seconds" -lt "$until" ] || return 1
+    if [ "$tool_kind" = unit ] && systemctl is-failed -q "$tool"; then echo "$tool has failed: journalctl -u $tool" >&2; return 1; fi
     sleep 0.5
   done
 }

@@ -186,6 +186,13 @@ test.each<[RegExp, Flags]>([
   expect((await plain(flags)).obstacles.map(({ message }) => message)).toEqual([expect.stringMatching(expected)])
 })
 
+test('a private key for tokens is an obstacle if the account changes', async () => {
+  const flags = { 'auth-token': 'jwt,priv-key=/etc/etcd/jwt.key,sign-method=RS256' }
+  const obstaclesAs = async (account: string) => compared(await started(1, flags, { account })).obstacles
+  expect(await obstaclesAs('root:root')).toMatchObject([{ message: expect.stringContaining('/etc/etcd/jwt.key') }])
+  expect(await obstaclesAs('etcd:etcd')).toEqual([])
+})
+
 test.each(['3.2.32', '3.6.0-rc.3'])('etcd %s gets an inventory with its data directory', async (version) => {
   const environment = ['ETCD_DATA_DIR=/data/etcd']
   const { cluster } = compared(await started(1, {}, { version, environment }))

@@ -17,6 +17,7 @@ test.each<[RegExp, Record<string, string>, Partial<FoundEtcd>]>([
   [/no permanent file/, {}, { starter: { ...unit, file: '/run/systemd/transient/etcd.service' } }],
   [/containers etcd, backup/, {}, { starter: { kind: 'manifest', file: '/m.yaml' }, containers: ['etcd', 'backup'] }],
   [/runs ExecStop=.bin.etcdctl/, {}, { surroundings: { related: [], hooks: [], stops: ['ExecStop=/bin/etcdctl'] } }],
+  [/DynamicUser=yes.*DynamicUser=no/, {}, { surroundings: { related: [], hooks: [], hasDynamicUser: true } }],
   [/CAP_SYS_PTRACE/, {}, { isHidden: true }],
   [/replace auto-tls/, { ...secure, 'auto-tls': 'true' }, {}],
   [/member update.*remove peer-auto-tls/, { 'listen-peer-urls': 'https://10.0.0.1:2380', 'peer-auto-tls': 'true' }, {}],
@@ -32,10 +33,11 @@ test('auto-tls without an https listener is no obstacle', () => {
 
 test('the notes name what happens to the previous unit, once for equal hosts', () => {
   const tied = etcdWith({ surroundings: { related: ['patroni.service'], hooks: [] } })
-  const alone = etcdWith({ surroundings: { related: [], hooks: ['ExecStartPre=/sbin/ip'] } })
+  const alone = etcdWith({ surroundings: { related: [], hooks: ['ExecStartPre=/sbin/ip'], closed: ['/data'] } })
   expect(hostNotes(new Map(Object.entries({ a: tied, b: tied, c: alone })))).toEqual([
     expect.stringMatching(/^a, b: .*stays active.*patroni.service$/),
     'c: the conversion stops and masks etcd.service',
     expect.stringContaining('will not run ExecStartPre=/sbin/ip'),
+    expect.stringContaining('chmod o+x /data'),
   ])
 })
