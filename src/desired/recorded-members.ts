@@ -1,5 +1,7 @@
 import { isLoopback } from '../etcd/urls.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
+import { clusterOn } from '../inventory/paths/cluster-on.ts'
+import { isVacant } from '../observe/vacant-hosts.ts'
 import { isSamePlace, type RecordedMember } from '../pki/state.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { sharedLeafName } from './certificate-names.ts'
@@ -16,9 +18,7 @@ export function membersToRecord(
   before: readonly RecordedMember[] = [],
 ): RecordedMember[] {
   const { nodes } = cluster
-  const others = before.filter(
-    (member) => !nodes.some((node) => node.name === member.name || isSamePlace(node, member)),
-  )
+  const others = before.filter((member) => !nodes.some((node) => isSameMember(node, member)))
   return [
     ...nodes.filter((node) => mayBeMember(cluster, node, seen)).map(recorded),
     ...others.filter((member) => mayStillBeMember(cluster, member, seen)),
@@ -28,6 +28,26 @@ export function membersToRecord(
 /** Returns false only if etcd reports its members and this is not one of them. The inventory need not contain the member. */
 export function mayStillBeMember(cluster: Cluster, member: RecordedMember, seen: ObservedState): boolean {
   return mayBeMember({ ...cluster, nodes: [...cluster.nodes, member] }, member, seen)
+}
+
+/**
+ * Whether a node is no member according to `pki/`, for when etcd reports no list. Any trace of a member on its host counts for more, as
+ * `pki/` may be an older copy.
+ */
+export function isNoMemberYet(
+  cluster: Cluster,
+  node: Node,
+  members: readonly Node[] | undefined,
+  seen: ObservedState,
+): boolean {
+  if (members === undefined || members.length === 0 || members.some((member) => isSameMember(node, member)))
+    return false
+  const on = reached(seen, node.name)
+  return on === undefined || (on.formed === undefined && !on.unit.loaded && isVacant(clusterOn(cluster, node), on))
+}
+
+export function isSameMember(node: Node, member: Node): boolean {
+  return node.name === member.name || isSamePlace(node, member)
 }
 
 /** Leaves out settings and paths, as a member stays the same if they change. */

@@ -26,6 +26,8 @@ export interface DesiredState {
   restores?: SnapshotWanted | undefined
   /** The binaries stay on the hosts when the cluster is removed. */
   keepsBinaries?: boolean
+  /** The same for `backup.secrets`, of which the hosts may have the last copy. */
+  keepsSecrets?: boolean
   members: ReadonlyMap<NodeName, DesiredMember>
   /** Hosts selected by `--on`. The engine drops changes of all others, so a step that chooses one host must choose one of these. */
   on?: ReadonlySet<NodeName> | undefined

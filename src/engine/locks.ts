@@ -14,6 +14,8 @@ export interface Locks {
 
 /** Another controller, or another command of this one, holds the lock of a host. */
 export class AnotherRun extends DeployError {
+  readonly holder: string
+
   constructor(host: string, holder: string) {
     super({
       message: 'another run is changing this cluster',
@@ -23,6 +25,7 @@ export class AnotherRun extends DeployError {
       next: 'wait until that run has ended; if its controller has failed, the lock expires within 60 s',
       exitCode: exitCode.refused,
     })
+    this.holder = holder
   }
 }
 

@@ -58,7 +58,6 @@ function versionVerdict(version: string | undefined): Verdict {
 }
 
 function memberVerdict(names: string[]): Verdict {
-  const count = names.length
   const problems: Problem[] = []
   const seen = new Map<string, string>()
   for (const name of names) {
@@ -71,6 +70,10 @@ function memberVerdict(names: string[]): Verdict {
     }
     seen.set(name.toLowerCase(), name)
   }
+  return { problems, warnings: countWarnings(names.length) }
+}
+
+export function countWarnings(count: number): string[] {
   const warnings: string[] = []
   if (count > 0 && count % 2 === 0) {
     const survives = count / 2 - 1
@@ -82,7 +85,7 @@ function memberVerdict(names: string[]): Verdict {
     warnings.push(
       `${count} members: every write waits for ${Math.floor(count / 2) + 1} of them; etcd advises at most 7`,
     )
-  return { problems, warnings }
+  return warnings
 }
 
 function lifetimeProblems({ leafDays, caYears, clients }: Partly<NonNullable<Inventory['tls']>>): Problem[] {

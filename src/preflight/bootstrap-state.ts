@@ -16,7 +16,11 @@ import { hasMemberData, hasWholeMember } from '../observe/member-data.ts'
 import { isHealthy, memberList, memberOfNode } from '../observe/members.ts'
 import { nodeProblems } from './membership.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
+import { isNoMemberYet } from '../desired/recorded-members.ts'
+import type { RecordedMember } from '../pki/state.ts'
 import type { Formation, Remembered } from '../desired/formation.ts'
+
+type Recorded = Remembered & { members?: readonly RecordedMember[] }
 
 /**
  * etcd derives the cluster and member IDs from names, URLs and token. If two of three members were wiped and started as `new`, they would
@@ -26,7 +30,7 @@ import type { Formation, Remembered } from '../desired/formation.ts'
 export function decideFormation(
   cluster: Cluster,
   seen: ObservedState,
-  remembered: Remembered | undefined,
+  remembered: Recorded | undefined,
   freshToken: string,
   joins?: NodeName,
   on?: ReadonlySet<NodeName>,
@@ -41,7 +45,7 @@ function formedBefore(
   cluster: Cluster,
   seen: ObservedState,
   changed: ObservedState,
-  formed: Remembered,
+  formed: Recorded,
   joins: NodeName | undefined,
 ): { formation: Formation } | { refused: Problem[] } {
   const hosts = reachedHosts(changed)
@@ -79,7 +83,7 @@ function formedBefore(
       if (owner.isInUse) return otherAccount(own, name, owner)
     }
     if (hasWholeMember(own, host) || runsOnDeletedData(own, host)) return []
-    return missing(cluster, name, host, seen, waiting)
+    return missing(cluster, name, host, seen, { waiting, recorded: formed.members })
   })
   if (refused.length > 0) return { refused }
   return { formation: { kind: 'formed', token: formed.token, clusterId: formed.clusterId } }
@@ -91,18 +95,30 @@ function missing(
   name: NodeName,
   host: ReachedHost,
   seen: ObservedState,
-  waiting: readonly NodeName[],
+  { waiting, recorded }: { waiting: readonly NodeName[]; recorded: Recorded['members'] },
 ): Problem[] {
   const gone = dataGone(cluster, name, host, { seen, waiting })
   const node = cluster.nodes.find((each) => each.name === name)
   const members = memberList(seen)
-  if (node === undefined || members === undefined) return gone
+  if (node === undefined) return gone
+  if (members === undefined) return isNoMemberYet(cluster, node, recorded, seen) ? noMemberYet(name) : gone
   // A mistyped address leads to another host, while the member may be healthy at the address that etcd knows.
   const misplaced = nodeProblems(cluster, node, seen)
   if (misplaced.length > 0) return misplaced
   const entry = memberOfNode(cluster, name, seen)
   if (entry === undefined) return []
   return entry.name === '' ? unfinishedJoin(name, entry) : gone
+}
+
+function noMemberYet(name: NodeName): Problem[] {
+  return refusalOn(name, {
+    message: 'this node is no member yet, and only a cluster with quorum can add one',
+    tried: 'compare the inventory with the members in pki/',
+    next: [
+      `if the members are only stopped: start them with etcd-deploy start --on NODES, then etcd-deploy member add ${name}`,
+      'if too many of them are lost: etcd-deploy recover forms a new cluster, also on this host',
+    ],
+  })
 }
 
 /** A member publishes its client URLs when it first starts, so a listed member without them has never started. */

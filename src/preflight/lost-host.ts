@@ -32,11 +32,13 @@ export function waysWithout(cluster: Cluster, name: NodeName, seen: ObservedStat
   ]
 }
 
-/** For `status`, which otherwise lists only the single hosts. */
-export function lostQuorumProblems(cluster: Cluster, seen: ObservedState): Problem[] {
+/** For `status`, which otherwise lists only the single hosts. `voters`: the names of the members, if they differ from the nodes. */
+export function lostQuorumProblems(cluster: Cluster, seen: ObservedState, voters?: readonly NodeName[]): Problem[] {
   const lost = lostHosts(cluster, seen)
   const isFormed = learnersLeft(seen) > 0 || reachedHosts(seen).some(([, { formed }]) => formed !== undefined)
-  if (!isFormed || !isQuorumLost(cluster, lost, seen)) return []
+  const nodes = voters?.map((name) => ({ name })) ?? cluster.nodes
+  const lostVoters = lost.filter((name) => voters?.includes(name) !== false)
+  if (!isFormed || !isQuorumLost({ nodes }, lostVoters, seen)) return []
   return [
     warningOn(lost.join(', '), { message: 'the other members are too few for a quorum', next: recoverAdvice(lost) }),
   ]
@@ -46,7 +48,11 @@ function lostHosts(cluster: Cluster, seen: ObservedState): NodeName[] {
   return cluster.nodes.map(({ name }) => name).filter((name) => mayBeLost(cluster, name, seen))
 }
 
-function isQuorumLost({ nodes }: Cluster, lost: readonly NodeName[], seen: ObservedState): boolean {
+function isQuorumLost(
+  { nodes }: { nodes: readonly { name: NodeName }[] },
+  lost: readonly NodeName[],
+  seen: ObservedState,
+): boolean {
   // Members may serve although their hosts refuse the login.
   const serves = reachedHosts(seen).some(([, on]) => isHealthy(on))
   const voters = nodes.length - learnersLeft(seen)

@@ -12,6 +12,7 @@ interface Removal {
   /** The ID that etcd gave this cluster, if known. */
   clusterId?: string | undefined
   keepsBinaries?: boolean
+  keepsSecrets?: boolean
   /** The advice for a host that does not answer. */
   ifLost?: (name: string) => string[]
 }
@@ -22,7 +23,7 @@ interface Removal {
  */
 export function downProvider(
   cluster: Cluster,
-  { without = new Set(), clusterId, keepsBinaries = false, ifLost = waysOfDown }: Removal = {},
+  { without = new Set(), clusterId, keepsBinaries = false, keepsSecrets = false, ifLost = waysOfDown }: Removal = {},
 ): HostsProvider {
   return {
     ...hostsProvider(cluster, undefined),
@@ -45,7 +46,13 @@ export function downProvider(
     },
     guard: () => undefined,
     prepare: () =>
-      Promise.resolve({ cluster, formation: { kind: 'bootstrap', token: '' }, members: new Map(), keepsBinaries }),
+      Promise.resolve({
+        cluster,
+        formation: { kind: 'bootstrap', token: '' },
+        members: new Map(),
+        keepsBinaries,
+        keepsSecrets,
+      }),
   }
 }
 

@@ -8,7 +8,7 @@ import { contextOf, type Session } from './session.ts'
 
 interface Ending {
   moreProblems?: ((seen: ObservedState) => Problem[]) | undefined
-  /** A restore ends the members, and still needs their binaries. */
+  /** A restore ends the members, and still needs their binaries and the secrets for backups. */
   isRestoring?: boolean
 }
 
@@ -23,6 +23,7 @@ export async function endMembers(
   const provider = downProvider(session.cluster, {
     clusterId,
     keepsBinaries: isRestoring,
+    keepsSecrets: isRestoring,
     ...(isRestoring && { ifLost }),
   })
   const check = (now: ObservedState): Problem[] => [

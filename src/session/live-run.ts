@@ -15,7 +15,9 @@ export async function liveRun({
   connections,
   fence,
   signal,
-}: Pick<Session, 'connections' | 'fence' | 'signal'>): Promise<AnotherRun | undefined> {
+}: Pick<Session, 'connections' | 'signal'> & { fence: Pick<Session['fence'], 'dir' | 'holder'> }): Promise<
+  AnotherRun | undefined
+> {
   const hosts = [...connections.values()].flatMap((each) => (each.kind === 'connected' ? [each.host] : []))
   const found = await Promise.all(
     hosts.map(async (host) => {

@@ -9,6 +9,7 @@ import { layoutOf } from '../etcd/layout.ts'
 import type { Connection, Fence } from '../host/host.ts'
 import { loadInventory } from '../inventory/load.ts'
 import type { Cluster, NodeName, RevealSecret, SshTarget } from '../inventory/model.ts'
+import { countWarnings } from '../inventory/rules.ts'
 import { commandTimeout } from '../inventory/timeouts.ts'
 import { ownUser } from '../own-user.ts'
 import { createAsk, type AskPerson } from '../ui/ask.ts'
@@ -54,6 +55,8 @@ export interface EventSessionOptions {
   silentUnlessChanging?: boolean
   /** The command prints output of the hosts, which a live view would hold back. */
   printsHostOutput?: true
+  /** The command may leave out nodes, and warns of the number of members itself. */
+  countsMembers?: true
   /**
    * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It may include nodes
    * that are no longer in the inventory.
@@ -63,7 +66,14 @@ export interface EventSessionOptions {
 
 /** Connects to the hosts, reports what the command does as events, and ends with a summary. Returns the exit code and never throws. */
 export async function withSession(
-  { command, stdout = 'events', silentUnlessChanging = false, printsHostOutput, reachAlso }: EventSessionOptions,
+  {
+    command,
+    stdout = 'events',
+    silentUnlessChanging = false,
+    printsHostOutput,
+    countsMembers,
+    reachAlso,
+  }: EventSessionOptions,
   options: ChangeOptions,
   work: (session: Session, reconnect: Reconnect) => Promise<ExitCode>,
 ): Promise<ExitCode> {
@@ -101,9 +111,10 @@ export async function withSession(
     events.push(log.emit)
     const { name, version, nodes, warnings } = cluster
     emit({ type: 'run-begin', command, cluster: name, version, nodes: nodes.map((node) => node.name) })
+    const later = countsMembers === true ? countWarnings(nodes.length) : []
     // Read-only commands do not repeat them.
     if (command === 'plan' || asksForChanges(command))
-      for (const message of warnings) emit({ type: 'warning', message })
+      for (const message of warnings.filter((each) => !later.includes(each))) emit({ type: 'warning', message })
     const reveal = secretReader(ask)
     const connecting = { command, options, emit, ask, reveal, signal }
     connections = new Map(await connectToAll(cluster, await reachAlso?.(cluster), connecting))

@@ -44,21 +44,30 @@ const install = shellFile(import.meta.url, './install-backup-timers.sh')
 /** Ends the backups of a host. The saved ones stay. */
 export const removeBackupTimer: EtcdStep = {
   name: 'timers for backups',
-  next: ({ cluster }, seen) =>
+  next: ({ cluster, keepsSecrets }, seen) =>
     reachedHosts(seen).flatMap(([host, on]) => {
-      const change = removal(cluster, on, [])
+      const change = removal(cluster, on, [], keepsSecrets)
       return change === undefined ? [] : [hostChange(host, change)]
     }),
 }
 
-function removal(cluster: Cluster, on: ReachedHost, wanted: readonly FileWant[]): HostChange | undefined {
+function removal(
+  cluster: Cluster,
+  on: ReachedHost,
+  wanted: readonly FileWant[],
+  keepsSecrets = false,
+): HostChange | undefined {
   const at = layoutOf(cluster)
-  const surplus = backupFilesOf(at).filter((path) => on.files.has(path) && !wanted.some((want) => want.path === path))
+  const secrets = Object.keys(cluster.backup?.secrets ?? {}).map((name) => `${at.backupSecrets}/${name}`)
+  const folders = keepsSecrets && secrets.length > 0 ? at.backupCache : `${at.backupDir} ${at.backupCache}`
+  // After an interrupted restore, only the secrets are left.
+  const files = [...backupFilesOf(at), ...(wanted.length === 0 && !keepsSecrets ? secrets : [])]
+  const surplus = files.filter((path) => on.files.has(path) && !wanted.some((want) => want.path === path))
   if (surplus.length === 0) return undefined
   const timers = surplus.flatMap((path) => (path.endsWith('.timer') ? [unitOf(path)] : []))
   // The inventory may no longer have the directory.
   const settings = on.files.get(at.backupSettings)?.text ?? ''
-  const [, directory = ''] = /^directory='(.*)'$/m.exec(settings) ?? []
+  const [, directory = cluster.backup?.directory ?? ''] = /^directory='(.*)'$/m.exec(settings) ?? []
   const metrics = wanted.length === 0 ? (/^metrics='(.*\.prom)'$/m.exec(settings)?.slice(1) ?? []) : []
   return {
     what:
@@ -68,7 +77,7 @@ function removal(cluster: Cluster, on: ReachedHost, wanted: readonly FileWant[])
     why: 'they are no longer wanted',
     script: {
       text: remove,
-      args: [timers.join(' '), wanted.length === 0 ? `${at.backupDir} ${at.backupCache}` : '', ...metrics, ...surplus],
+      args: [timers.join(' '), wanted.length === 0 ? folders : '', ...metrics, ...surplus],
     },
     timeoutMs: 60_000,
     after: (now) => ({ files: without(now, surplus) }),

@@ -5,11 +5,14 @@ import { countText } from './units.ts'
 
 /** Describes the cluster in one line: healthy members, problems, and how many more failures it survives. */
 export function headline(status: ClusterStatus, colors: Colors): string {
-  const { cluster, deployed, drift, quorum, members, exitCode } = status
+  const { cluster, deployed, drift, quorum, members, exitCode, operation } = status
   const mark = exitCode === 0 ? colors.green('✔') : exitCode === 1 ? colors.red('✖') : colors.yellow('±')
   const name = colors.bold(cleanLine(cluster))
-  if (!deployed && members.every(({ health }) => health === 'stopped'))
-    return `${mark} ${name}: not deployed yet${drift.refused.length > 0 ? '' : next(status)}`
+  if (!deployed && members.every(({ health }) => health === 'stopped')) {
+    if (operation === null) return `${mark} ${name}: not deployed yet${drift.refused.length > 0 ? '' : next(status)}`
+    const state = operation.runBy === undefined ? 'unfinished' : 'in progress'
+    return `${mark} ${name}: no member runs, as ${cleanLine(operation.name)} is ${state}`
+  }
   const { healthy, needed, voters, survives } = quorum
   const unseen = members.filter(({ health }) => health === 'unreachable').length
   // Members on unreachable hosts may still vote, unless a reachable member reports that it has lost quorum.

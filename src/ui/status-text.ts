@@ -100,18 +100,25 @@ function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): 
 
 function operationLines({ operation }: ClusterStatus, colors: Colors): string[] {
   if (operation === null) return []
-  const { name, finish, abort, since, controller, seenOn, stands } = operation
+  const { name, finish, abort, since, controller, seenOn, stands, runBy } = operation
   const begun = [since && `since ${since}`, controller && `by ${controller}`, `seen on ${seenOn.join(', ')}`]
-  return [
-    line('!', null, `unfinished operation: ${name} (${begun.filter((part) => part !== '').join(', ')})`, colors),
+  const kind = runBy === undefined ? 'unfinished operation' : 'operation in progress'
+  const about = [
+    line('!', null, `${kind}: ${name} (${begun.filter((part) => part !== '').join(', ')})`, colors),
     ...(stands === null ? [] : [`    ${cleanLine(stands)}`]),
+  ]
+  if (runBy !== undefined) return [...about, `    wait until this run has ended: ${cleanLine(runBy)}`]
+  return [
+    ...about,
     ...(finish === '' ? [] : [`    finish it: ${cleanLine(finish)}`]),
     ...(abort === null ? [] : [`    or cancel it, if that is still possible: ${cleanLine(abort)}`]),
   ]
 }
 
-function driftLines({ drift, deployed }: ClusterStatus, colors: Colors): string[] {
-  const { changes, refused } = drift
+function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Colors): string[] {
+  const { refused } = drift
+  // Then the operation forms the cluster, and `up` refuses.
+  const changes = !deployed && operation !== null ? [] : drift.changes
   const hosts = countText(new Set(changes.map(({ host }) => host)).size, 'host')
   const more = deployed ? '' : ', because nothing is deployed yet'
   const drifted = `drift: up would change ${hosts}${more} (etcd-deploy plan shows how)`

@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import type { ClusterStatus } from '../../src/commands/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../lab/lab.ts'
+import { startEtcdDeploy } from './kill/started.ts'
 import { gatewayOf } from './support/gateway.ts'
 import { isIncluded } from './support/is-included.ts'
 import { newCluster } from './support/new-cluster.ts'
@@ -74,5 +76,41 @@ test.runIf(isIncluded('checks before a restore'))(
     const lost = await expectEnd(site.run(['recover', '--from', file]), 3, /records no cluster/)
     await expectEnd(site.run(advised(lost, /snapshot restore/)), 0, /new CA: all clients need it, and new certificates/)
     expect(await dataOn('node2')).toMatchObject({ keys: 120 })
+  },
+)
+
+test.runIf(isIncluded('checks before a restore'))(
+  'the host keeps a secret that the controller lacks, and status tells a running restore from a killed one',
+  { timeout: 240_000 },
+  async () => {
+    onTestFinished(async () => void (await labReset(one)), 120_000)
+    const site = await newCluster(one)
+    const copyWith = ['grep', '-qx', 'sesame', '{secrets}/pw', '{file}']
+    site.edit({ backup: { every: '6h', copyWith, secrets: { pw: { env: 'RESTIC_PASSWORD' } } } })
+    site.env['RESTIC_PASSWORD'] = 'sesame'
+    await expectDone(site.run('up'))
+    delete site.env['RESTIC_PASSWORD']
+    await putKeys('node1')
+    const file = join(site.folder, 'saved.db')
+    await expectDone(site.run(['snapshot save', file]))
+
+    const replace = ['--replace', file, '--yes']
+    const status = async (): Promise<ClusterStatus> => JSON.parse((await site.run('status')).stdout) as ClusterStatus
+    const controller = startEtcdDeploy(['snapshot', 'restore', ...replace, '-i', site.file, '--json'], site.env)
+    await controller.printed(/"type":"change-end".*rename the data/)
+    controller.signal('SIGSTOP')
+    const running = await status().finally(() => controller.signal('SIGKILL'))
+    await controller.ended
+    expect(running.operation?.runBy).toContain('etcd-deploy snapshot restore')
+    await expect
+      .poll(async () => Object.keys((await status()).operation ?? { runBy: '' }), { timeout: 30_000 })
+      .not.toContain('runBy')
+
+    const revisions = /RESTIC_PASSWORD[^]*up to revision \d, and continues from revision 1\d{9}/
+    await expectEnd(site.run(['snapshot restore', ...replace]), 0, revisions)
+    await expectDone(site.run('backup now'))
+    expect((await status()).backups?.copied).toMatchObject({ host: 'node1' })
+    await expectDone(site.run(['down', '--yes']))
+    await hostOutput('node1', 'test ! -e /etc/etcd-backup')
   },
 )

@@ -19,7 +19,7 @@ export interface RecoverOptions extends OperationOptions {
  */
 export function recover(options: RecoverOptions): Promise<ExitCode> {
   const name = operationNames.recover
-  return withSession({ command: name }, options, (session) =>
+  return withSession({ command: name, countsMembers: true }, options, (session) =>
     runOperation(session, options, {
       name,
       cancellation: keepingOldCluster(session),

@@ -24,10 +24,11 @@ import {
   recordOf,
   refuseLiveRun,
   reportNewCluster,
+  warnOfCount,
   withoutGoneNodes,
 } from '../../session/restore/plan.ts'
 import { restorationOf, type Restoration } from '../../session/restore/recorded.ts'
-import { raiseFor } from '../../session/restore/revision.ts'
+import { raiseFor, revisionsText } from '../../session/restore/revision.ts'
 import { situationOf, type Situation } from '../../session/restore/situation.ts'
 import { rescueWrites } from '../../session/restore/start-over.ts'
 import type { Session } from '../../session/session.ts'
@@ -44,6 +45,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
   const { session, seen, clusterId, survivors, earlier, settled, hasEnded } = now
   if (store === undefined || clusterId === undefined) throw nothingToRecover(whole, options, now)
   const { cluster, emit } = session
+  warnOfCount(session, now.gone)
   const named = namedGone(options)
   const from = options.from ?? earlier?.from
   const command = `etcd-deploy recover${goneOption(now)}${namedInventory(options)}`
@@ -150,7 +152,7 @@ async function reportRecovery(session: Session, recorded: Restoration, seen: Obs
   reportNewCluster(session, recorded)
   emit({
     type: 'note',
-    message: `the new cluster has the data of ${label} up to revision ${revision}; the snapshot is ${file}`,
+    message: `the new cluster has the data of ${label}${revisionsText(revision, seen)}; the snapshot is ${file}`,
   })
   emit({
     type: 'warning',

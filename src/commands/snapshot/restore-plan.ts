@@ -25,10 +25,11 @@ import {
   recordOf,
   refuseLiveRun,
   reportNewCluster,
+  warnOfCount,
   withoutGoneNodes,
 } from '../../session/restore/plan.ts'
 import { restorationOf, type Restoration } from '../../session/restore/recorded.ts'
-import { raiseFor } from '../../session/restore/revision.ts'
+import { raiseFor, revisionsText } from '../../session/restore/revision.ts'
 import { checkSameMembers, situationOf, type Situation } from '../../session/restore/situation.ts'
 import { rescueWrites } from '../../session/restore/start-over.ts'
 import { testFile } from '../../session/restore/test-file.ts'
@@ -46,6 +47,7 @@ export async function planRestore(whole: Session, options: RestoreOptions, given
   const replaces = options.replace === true
   const now = situationOf(whole, found, store, replaces ? present : undefined)
   const { session, settled, clusterId } = now
+  warnOfCount(session, now.gone)
   const lineFor = (from: string | undefined, replacing = replaces): string =>
     `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${from === undefined ? '--latest' : quoted(from)}${given.file?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
   const word = given.file?.from ?? given.name
@@ -148,10 +150,9 @@ async function report(session: Session, recorded: Restoration, source: Source, s
   const { cluster, emit } = session
   const { revision } = source.snapshot
   reportNewCluster(session, recorded)
-  const at = revision === undefined ? '' : `, at revision ${revision}`
   emit({
     type: 'note',
-    message: `the cluster has the data of ${source.from}${at}; restart all clients that watch it (kube-apiserver, controllers, schedulers)`,
+    message: `the cluster has the data of ${source.from}${revisionsText(revision, seen)}; restart all clients that watch it (kube-apiserver, controllers, schedulers)`,
   })
   if (!isRaised(revision ?? 0, seen))
     emit({

@@ -22,7 +22,7 @@ export function snapshotRestore(word: string | undefined, options: RestoreOption
   const replaces = options.replace === true || options.abort === true
   const name = replaces ? operationNames.snapshotReplace : operationNames.snapshotRestore
   const run = (given: Given): Promise<ExitCode> =>
-    withSession({ command: operationNames.snapshotRestore }, options, (session) =>
+    withSession({ command: operationNames.snapshotRestore, countsMembers: true }, options, (session) =>
       runOperation(session, options, {
         name,
         ...(replaces && { cancellation: keepingOldCluster(session), suspend: remainderOf }),

@@ -47,7 +47,7 @@ export function statusOf(reading: StatusReading): ClusterStatus {
         !hasForeignUnit(cluster, on) &&
         (on.formed !== undefined || on.unit.loaded || hasMemberData(clusterOn(cluster, host), on)),
     ),
-    quorum: quorumStatus(judged),
+    quorum: quorumStatus(judged, reading.recordedVoters),
     raftTerm: numberOrNull(whole.term),
     revision: numberOrNull(whole.revision),
     members,
@@ -119,13 +119,18 @@ function roleOf({ status, entry, host }: MemberReading, term: bigint | undefined
   return status === undefined && entry === undefined && host?.process === undefined ? null : 'voter'
 }
 
-/** Counts the voters in the member list, or, if the list is unknown, the nodes of the inventory that are not known to be learners. */
-function quorumStatus(judged: readonly { member: MemberReading; verdict: Judged }[]): QuorumStatus {
-  const voters = judged
-    .filter(({ member: { listKnown, entry, node, status } }) =>
-      listKnown ? entry?.isLearner === false : node !== undefined && status?.isLearner !== true,
+/** Counts the voters in the member list, or, if the list is unknown, the members in `pki/` or the nodes that are not known to be learners. */
+function quorumStatus(
+  judged: readonly { member: MemberReading; verdict: Judged }[],
+  recorded: readonly string[] = [],
+): QuorumStatus {
+  const shown = judged
+    .filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
+      listKnown ? entry?.isLearner === false : node !== undefined && !isNoMemberYet && status?.isLearner !== true,
     )
     .map(({ member, verdict }): Voter => ({ name: member.name, health: votes(verdict) ? 'healthy' : 'unknown' }))
+  const leftOut = recorded.filter((name) => !judged.some(({ member }) => member.name === name))
+  const voters = [...shown, ...leftOut.map((name): Voter => ({ name, health: 'unknown' }))]
   return {
     voters: voters.length,
     healthy: voters.filter(({ health }) => health === 'healthy').length,
@@ -134,13 +139,22 @@ function quorumStatus(judged: readonly { member: MemberReading; verdict: Judged 
   }
 }
 
-function operationStatus({ seen, operation: local, progress }: StatusReading): OperationStatus | null {
+function operationStatus({ seen, operation: local, progress, runBy }: StatusReading): OperationStatus | null {
   const operation = unfinishedOperation(seen, local)
   if (operation === undefined) return null
   const { name, finish, since, controller } = operation
   const holders = reachedHosts(seen).filter(([, on]) => on.operation !== undefined)
   const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
-  return { name, finish, abort: abortLine(operation) ?? null, since, controller, seenOn, stands: progress ?? null }
+  return {
+    name,
+    finish,
+    abort: abortLine(operation) ?? null,
+    since,
+    controller,
+    seenOn,
+    stands: progress ?? null,
+    ...(runBy !== undefined && { runBy }),
+  }
 }
 
 function driftStatus({ drift }: StatusReading): DriftStatus {

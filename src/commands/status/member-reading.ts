@@ -15,6 +15,8 @@ export interface MemberReading {
   /** Its entry in the member list. Undefined if it has none, or if the list is unknown. */
   entry: MemberEntry | undefined
   listKnown: boolean
+  /** The list is unknown, and `pki/` does not record this node. */
+  isNoMemberYet: boolean
   host: ReachedHost | undefined
   /** So many members are healthy that this one can be restarted or replaced. */
   hasQuorum: boolean
@@ -69,7 +71,7 @@ export function urlsToAsk(cluster: Cluster, seen: ObservedState): string[] {
 }
 
 function memberReading(
-  { cluster, seen, wire, asked, journals }: StatusReading,
+  { cluster, seen, wire, asked, journals, recordedVoters }: StatusReading,
   member: Pick<MemberReading, 'name' | 'node' | 'entry' | 'listKnown'>,
 ): MemberReading {
   const found = member.node === undefined ? undefined : hostSeen(cluster, member.node, seen)
@@ -81,6 +83,7 @@ function memberReading(
   const canBeReplaced = hasQuorum(cluster, seen)
   return {
     ...member,
+    isNoMemberYet: recordedVoters?.includes(member.name) === false,
     host,
     diagnosis: diagnose(journals?.get(member.name) ?? '', { name: member.name, canBeReplaced }),
     hasQuorum: canBeReplaced,

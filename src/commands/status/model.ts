@@ -170,6 +170,8 @@ export interface OperationStatus {
   seenOn: string[]
   /** A text that describes its current stage. */
   stands: string | null
+  /** Present while a run holds the locks of the hosts: its user, machine and command. */
+  runBy?: string
 }
 
 export interface DriftStatus {

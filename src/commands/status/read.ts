@@ -1,5 +1,6 @@
 import { readOperation } from '../../engine/operation.ts'
 import { starterText } from '../../etcd/found/member.ts'
+import { layoutOf } from '../../etcd/layout.ts'
 import { clientUrls } from '../../etcd/urls.ts'
 import { openPki } from '../../pki/open.ts'
 import type { EndedMember } from '../../pki/state.ts'
@@ -23,6 +24,8 @@ import { clientCertificates } from './client-certificates.ts'
 import { readSlowDisks } from './slow-disks.ts'
 import { historyWarnings } from './history.ts'
 import { urlsToAsk } from './member-reading.ts'
+import { recordedVoters } from './recorded-voters.ts'
+import { liveRun } from '../../session/live-run.ts'
 import type { StatusReading } from './reading.ts'
 import type { KnownOperation } from '../../session/operation/recorded.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
@@ -67,7 +70,7 @@ export async function readStatus(
   const provider = new EtcdProvider(options)
   if (pki !== undefined) await provider.open()
   const progress = known === undefined ? undefined : await progressIn(provider, known, seen)
-  const [asked, journals, rejected, backupHosts, endedStates, drift] = await Promise.all([
+  const [asked, journals, rejected, backupHosts, endedStates, drift, live] = await Promise.all([
     ask(context, seen, ended),
     readJournals(context, seen),
     readRejectedSources(context, seen, wire),
@@ -76,8 +79,15 @@ export async function readStatus(
     reveal === undefined ? undefined : seeEnded({ cluster, signal, reveal }, ended),
     notConverted(seen) ??
       seeDrift({ provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target }, seen),
+    unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
   ])
-  const warnings = [...provider.check(seen), ...memberRemarks(cluster, seen), ...lostQuorumProblems(cluster, seen)]
+  // An operation may have changed the members without a record in `pki/`.
+  const voters = unfinished === undefined ? recordedVoters(cluster, pki?.formed?.members, seen) : undefined
+  const warnings = [
+    ...provider.check(seen),
+    ...memberRemarks(cluster, seen),
+    ...lostQuorumProblems(cluster, seen, voters),
+  ]
     .filter(({ warning, error }) => warning === true && !(error instanceof EndedMemberWarning))
     .concat(checkRevoked(cluster, pki))
     .map(({ error }) => error)
@@ -107,6 +117,8 @@ export async function readStatus(
     deliveries,
     clientCertificates: clientCertificates(cluster, pki, new Date()),
     operation: local,
+    runBy: live?.holder,
+    recordedVoters: voters,
     progress: progress?.text,
     warnings: [
       ...allWarnings,

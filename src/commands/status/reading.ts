@@ -28,6 +28,10 @@ export interface StatusReading {
   deliveries?: DeliveryStatus[] | undefined
   clientCertificates?: ClientCertificateStatus[]
   operation: OperationRecord | undefined
+  /** The run that holds the locks, if an operation is recorded. */
+  runBy?: string | undefined
+  /** The members according to `pki/`, if etcd lists none. */
+  recordedVoters?: readonly NodeName[] | undefined
   /** The current stage of the operation. */
   progress?: string | undefined
   warnings: { host: string | undefined; message: string; next: string[]; isError?: true; needsAttention?: true }[]

@@ -1,5 +1,6 @@
 import type { OperationRecord } from '../../engine/operation.ts'
 import { initialCluster } from '../../etcd/urls.ts'
+import { countWarnings } from '../../inventory/rules.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import { recordedOperation } from '../../preflight/operation/unfinished.ts'
 import { removeFromInventory } from '../inventory/remove-nodes.ts'
@@ -59,6 +60,12 @@ export function withoutGoneNodes(whole: Session, { session, gone }: Situation): 
         return isEdited ? { cluster } : { cluster, open }
       }),
   }
+}
+
+/** Judges the number of members that the new cluster gets. If dead hosts leave fewer than three, `reportNewCluster` says so. */
+export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, gone: Situation['gone']): void {
+  const count = cluster.nodes.length
+  if (gone.length === 0 || count >= 3) for (const message of countWarnings(count)) emit({ type: 'warning', message })
 }
 
 /** Prints what clients and the operator must know about every restored cluster. */

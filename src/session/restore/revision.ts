@@ -28,3 +28,10 @@ export function raiseAbove(
 export function highestRevision(seen: ObservedState): number {
   return Math.max(0, ...reachedHosts(seen).map(([, { etcd }]) => Number(etcd?.status?.revision ?? 0)))
 }
+
+/** Tells the revision of the source from that of the new cluster, which is far higher. */
+export function revisionsText(saved: number | undefined, seen: ObservedState): string {
+  if (saved === undefined) return ''
+  const now = highestRevision(seen)
+  return ` up to revision ${saved}${now > saved ? `, and continues from revision ${now}` : ''}`
+}

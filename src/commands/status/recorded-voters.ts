@@ -1,0 +1,22 @@
+import { isNoMemberYet, isSameMember } from '../../desired/recorded-members.ts'
+import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
+import { isHealthy, memberList } from '../../observe/members.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+
+/**
+ * Without quorum, etcd lists no members, and the inventory may have the new hosts for `recover` already. Then this function returns the
+ * names of the members according to `pki/`.
+ */
+export function recordedVoters(
+  cluster: Cluster,
+  members: readonly Node[] | undefined,
+  seen: ObservedState,
+): NodeName[] | undefined {
+  if (members === undefined || memberList(seen) !== undefined) return undefined
+  if (reachedHosts(seen).some(([, on]) => isHealthy(on))) return undefined
+  const { nodes } = cluster
+  return [
+    ...nodes.filter((node) => !isNoMemberYet(cluster, node, members, seen)),
+    ...members.filter((member) => !nodes.some((node) => isSameMember(node, member))),
+  ].map(({ name }) => name)
+}
