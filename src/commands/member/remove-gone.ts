@@ -55,7 +55,7 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   await store?.forgetEnded((each) => isSamePlace(each, member))
   emit({
     type: 'note',
-    message: `${node.name} can no longer serve the old cluster; to use the host again, enter it in the inventory and run etcd-deploy member add`,
+    message: `${node.name} can no longer serve the old cluster; to use the host again, enter it in the inventory and run etcd-deploy member add NODE`,
   })
   return true
 }

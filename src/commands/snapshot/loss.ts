@@ -24,7 +24,10 @@ export function lossText({ restored, present, changes, now }: Loss): string {
     changes === undefined
       ? 'the keys were not compared'
       : `keys that are lost: ${changes.lost}, that get an older value: ${changes.reverted}, that come back: ${changes.returning}`
-  return `all writes since ${since} will be lost: the data goes from ${from} to ${dataText(restored)}; ${keys}`
+  const isSame = changes !== undefined && changes.lost + changes.reverted + changes.returning === 0
+  // The comparison covers only keys and values.
+  const what = isSame ? 'no key changes, but changes of users, roles and leases' : 'all writes'
+  return `${what} since ${since} will be lost: the data goes from ${from} to ${dataText(restored)}; ${keys}`
 }
 
 function dataText({ revision, keys }: Data): string {

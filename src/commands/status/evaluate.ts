@@ -1,3 +1,5 @@
+import { formsNewCluster } from '../../engine/operation-names.ts'
+import { isUntouched, restorationOf } from '../../session/restore/recorded.ts'
 import { failuresSurvived, quorumOf, type Voter } from '../../etcd/quorum.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { hasMemberData } from '../../observe/member-data.ts'
@@ -139,16 +141,17 @@ function quorumStatus(
   }
 }
 
-function operationStatus({ seen, operation: local, progress, runBy }: StatusReading): OperationStatus | null {
+function operationStatus({ cluster, seen, operation: local, progress, runBy }: StatusReading): OperationStatus | null {
   const operation = unfinishedOperation(seen, local)
   if (operation === undefined) return null
   const { name, finish, since, controller } = operation
   const holders = reachedHosts(seen).filter(([, on]) => on.operation !== undefined)
   const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
+  const isTooLate = formsNewCluster(name) && !isUntouched(cluster, restorationOf(operation), seen)
   return {
     name,
     finish,
-    abort: abortLine(operation) ?? null,
+    abort: isTooLate ? null : (abortLine(operation) ?? null),
     since,
     controller,
     seenOn,

@@ -85,7 +85,8 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
   if (gone.length > 0 && cluster.nodes.length < 3)
     emit({
       type: 'note',
-      message: 'this cluster survives no failure: enter more hosts in the inventory, then run etcd-deploy member add',
+      message:
+        'this cluster survives no failure: enter more hosts in the inventory, then run etcd-deploy member add NODES',
     })
 }
 

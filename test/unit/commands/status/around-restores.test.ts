@@ -63,7 +63,7 @@ describe('during a restore', () => {
 
   test('that was killed, the only advice is to finish it', () => {
     expect(text(ended)).toMatch(/^✖ prod: no member runs, as snapshot restore --replace is unfinished\n[^]*finish it/)
-    expect(text(ended)).not.toMatch(/\bup\b/)
+    expect(text(ended)).not.toMatch(/\bup\b|--abort/)
   })
 
   test('that still runs, the only advice is to wait', () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { lossText } from '../../../../src/commands/snapshot/loss.ts'
 import { warnOfCount } from '../../../../src/session/restore/plan.ts'
 import { revisionsText } from '../../../../src/session/restore/revision.ts'
 import { cluster, reading } from '../../observe/samples.ts'
@@ -24,4 +25,10 @@ test.each([
   }
   warnOfCount(session, three.nodes.slice(0, gone))
   expect(events).toHaveLength(warnings)
+})
+
+test('a restore of the same keys does not claim that all writes are lost', () => {
+  const restored = { kind: 'backup', time: undefined, revision: 9 } as const
+  const changes = { lost: 0, reverted: 0, returning: 0 }
+  expect(lossText({ restored, present: { revision: 9 }, changes, now: new Date() })).toMatch(/^no key changes, but/)
 })
