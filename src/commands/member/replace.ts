@@ -145,7 +145,7 @@ async function problemsOf(
 }
 
 /** Returns the move to the address of `--with`. Without that option, the member keeps its address. */
-export function moveOf(node: Node, address: string | undefined): Move[] {
+function moveOf(node: Node, address: string | undefined): Move[] {
   if (address === undefined) return []
   const problem = addressProblem(address)
   if (problem !== undefined) throw usageError(problem)
@@ -154,7 +154,7 @@ export function moveOf(node: Node, address: string | undefined): Move[] {
 }
 
 /** Returns the cluster with the new addresses, also for SSH. */
-export function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
+function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
   const nodes = cluster.nodes.map((node) => {
     const move = moves.find((each) => each.node === node.name)
     return move === undefined ? node : { ...node, ...move.to, ssh: placeAfter(node.ssh, move) }
