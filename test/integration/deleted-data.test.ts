@@ -35,9 +35,10 @@ describe.runIf(isIncluded('purged packages'))('deleted data', () => {
     const up = await site.run('up')
     expect(up.code, up.stdout).toBe(3)
     expect(problemText(up)).toMatch(/etcd-deploy member replace node1/)
-    const state = await hostOutput('node1', 'journalctl -u etcd -n 20 -o cat; find /var/lib/etcd -name "*.wal"')
-    expect(state).toMatch(/refusing to start: this member was ready/)
-    expect(state).not.toMatch(/\.wal$/m)
+    // systemd tries the next start only after five seconds.
+    const journal = (): Promise<string> => hostOutput('node1', 'journalctl -u etcd -n 20 -o cat')
+    await expect.poll(journal, { timeout: 20_000, interval: 500 }).toMatch(/refusing to start: this member was ready/)
+    expect(await hostOutput('node1', 'find /var/lib/etcd -name "*.wal"')).toBe('')
     await expectDone(site.run(['member replace', 'node1', '--yes']))
     expect(await keys('node1')).toBe('50')
   }, 180_000)
