@@ -15,7 +15,7 @@ export function testAdoption(kind: string, hosts: readonly NodeName[], ...flags:
   let ids: string[]
   const yes = ['--yes', ...(hosts.length === 1 ? ['--allow-downtime'] : [])]
   // Without the key of the CA, the members trust a second one.
-  const changesAccess = ['guide-lost-ca-key', 'k3s'].includes(kind)
+  const changesAccess = ['guide-lost-ca-key', 'usr-local-etcd', 'k3s'].includes(kind)
   const convert = [...yes, ...(changesAccess ? ['--allow-access-changes'] : [])]
 
   beforeAll(async () => {
