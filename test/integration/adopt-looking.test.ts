@@ -109,7 +109,7 @@ describe.runIf(isIncluded('hosts around an adopted etcd'))('adopt ADDRESS', { ti
     const printed = await site.runPlain('adopt', labHost(host).address, '--key', stateFiles.key, '--output', 'plain.ts')
     await hostOutput(host, `rm ${dropIn}; systemctl daemon-reload`)
     expect(members[0]?.tuning).toEqual(['MemoryMax=2G', 'Nice=5', 'OOMScoreAdjust=-999'])
-    expect(printed.stdout).toContain('the new unit will not run OnFailure=alert.service')
+    expect(printed.stderr).toContain('the new unit will not run OnFailure=alert.service')
     expect(obstacles.map(({ message }) => message)).toEqual([
       expect.stringContaining('runs ExecStopPost=/bin/rm, which'),
     ])
