@@ -31,7 +31,9 @@ async function begunWith(version: string): Promise<void> {
 
 async function expectUpgraded(release: string): Promise<void> {
   const { leader } = await leadership('node1')
-  expect(stoppedMembers(await changeRelease(site, release))[2]).toBe(leader)
+  // A member restarts twice if the upgrade must force a snapshot of its log, but not if it has saved one by itself meanwhile.
+  const firstStops = [...new Set(stoppedMembers(await changeRelease(site, release)))]
+  expect(firstStops[2]).toBe(leader)
 }
 
 test.runIf(isIncluded('upgrade'))(
