@@ -4,6 +4,8 @@ import { join } from 'node:path'
 
 /** Puts all temporary files of the tests into one directory, which is deleted at the end. */
 export default function setup(): () => void {
+  // Node keeps the compiled code of the program there. Without it, the first commands of each run would compile it again.
+  process.env['NODE_COMPILE_CACHE'] ??= join(tmpdir(), 'node-compile-cache')
   const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-tests-'))
   process.env['TMPDIR'] = folder
   return () => rmSync(folder, { recursive: true, force: true })

@@ -12,11 +12,9 @@ export async function engineAnswers(): Promise<boolean> {
 
 /** Returns `docker compose`, or `docker-compose` if that plugin is missing, or undefined without both. */
 export async function composeProgram(): Promise<string[] | undefined> {
-  for (const program of [['docker', 'compose'], ['docker-compose']]) {
-    const [name = '', ...args] = program
-    if ((await run(name, [...args, 'version'])).code === 0) return program
-  }
-  return undefined
+  if ((await run('docker', ['compose', 'version'])).code === 0) return ['docker', 'compose']
+  // docker-compose 1.x needs most of a second to print its version.
+  return (await run('sh', ['-c', 'command -v docker-compose'])).code === 0 ? ['docker-compose'] : undefined
 }
 
 /** Runs docker compose with the lab's file and the settings for this machine's version of cgroups. */

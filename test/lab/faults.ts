@@ -1,6 +1,6 @@
 import { docker } from './docker.ts'
 import { labHost, type HostName } from './hosts.ts'
-import { hostOutput } from './on-host.ts'
+import { endShells, hostOutput } from './on-host.ts'
 import { LabError } from './process.ts'
 
 /** `in` blocks the port for other hosts, `out` blocks connections from this host to others. Loopback always works. */
@@ -23,6 +23,7 @@ export async function healPorts(name: HostName): Promise<void> {
 
 /** Freezes the host: it keeps its connections, but does not answer. */
 export async function pauseHost(name: HostName): Promise<void> {
+  endShells(name)
   await mustDocker('pause', name)
 }
 
@@ -32,6 +33,7 @@ export async function unpauseHost(name: HostName): Promise<void> {
 
 /** Stops the host like a power cut. */
 export async function killHost(name: HostName): Promise<void> {
+  endShells(name)
   await mustDocker('kill', name)
 }
 

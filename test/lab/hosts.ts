@@ -1,17 +1,17 @@
-/** `LAB=2` to `LAB=9` create separate labs for other clones, with their own hosts, addresses and keys. */
-const number = Number(process.env['LAB'] || '1')
-if (!Number.isInteger(number) || number < 1 || number > 9)
+/** `LAB=2` to `LAB=9` create separate labs, with their own hosts, addresses and keys. */
+export const labNumber = Number(process.env['LAB'] || '1')
+if (!Number.isInteger(labNumber) || labNumber < 1 || labNumber > 9)
   throw new Error(`LAB=${process.env['LAB']}: must be a number from 1 to 9`)
-const suffix = number === 1 ? '' : `-${number}`
+const suffix = labNumber === 1 ? '' : `-${labNumber}`
 
 /** The variables of docker-compose.test.yml. */
 export const lab = {
   LAB_PROJECT: `etcd-deploy-lab${suffix}`,
   LAB_HOSTS: `etcd-lab${suffix}`,
-  LAB_BRIDGE: `etcdlab${number - 1}`,
-  LAB_NET4: `10.213.${95 + number}`,
-  LAB_NET6: `fd00:213:${95 + number}`,
-  LAB_PORTS: String(219 + number),
+  LAB_BRIDGE: `etcdlab${labNumber - 1}`,
+  LAB_NET4: `10.213.${95 + labNumber}`,
+  LAB_NET6: `fd00:213:${95 + labNumber}`,
+  LAB_PORTS: String(219 + labNumber),
 }
 
 export const nodes = ['node1', 'node2', 'node3', 'node4', 'node5', 'node6', 'node7'] as const

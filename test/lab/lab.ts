@@ -4,7 +4,7 @@ import { ensureEngine } from './engine.ts'
 import { allHosts, lab, labHost, nodes, type HostName } from './hosts.ts'
 import { ensureImage } from './image.ts'
 import { clearLeftovers } from './leftovers.ts'
-import { onHost } from './on-host.ts'
+import { endShells, onHost } from './on-host.ts'
 import { engineWasKilled, stopEngine } from './own-engine.ts'
 import { LabError } from './process.ts'
 import { ensureState, forgetClusters, forgetLearnedKeys } from './state.ts'
@@ -103,6 +103,7 @@ async function existing(): Promise<HostName[]> {
 
 async function remove(names: HostName[]): Promise<void> {
   if (names.length === 0) return
+  names.forEach(endShells)
   const { code, stderr } = await docker(['rm', '-f', '-v', ...names.map((name) => labHost(name).container)])
   if (code !== 0) throw new LabError(stderr.trim())
   // inventory.example.ts uses these hosts.

@@ -12,24 +12,24 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { folders } from './folders.ts'
-import { allHosts, labHost } from './hosts.ts'
+import { allHosts, labHost, labNumber } from './hosts.ts'
 import { ed25519Pair } from '../instruments/ed25519-pair.ts'
 
-/** Inventories use these paths through the link `test/lab/.state`. */
+/** inventory.example.ts uses these files of the first lab through the link `test/lab/.state`. */
 export const stateFiles = {
-  key: join(folders.stateLink, 'id_ed25519'),
-  knownHosts: join(folders.stateLink, 'known_hosts'),
-  opsPassword: join(folders.stateLink, 'ops-password'),
+  key: join(folders.state, 'id_ed25519'),
+  knownHosts: join(folders.state, 'known_hosts'),
+  opsPassword: join(folders.state, 'ops-password'),
   /** inventory.example.ts keeps its certificates here, so that all clones operate the same cluster on the lab. */
-  pki: join(folders.stateLink, 'pki'),
+  pki: join(folders.state, 'pki'),
   /** Contains the etcd version for inventory.example.ts. */
-  version: join(folders.stateLink, 'etcd-version'),
+  version: join(folders.state, 'etcd-version'),
 }
 
 /** Creates keys and passwords once, so that hosts keep their SSH identity when they are created again. */
 export function ensureState(): void {
   mkdirSync(folders.state, { recursive: true, mode: 0o700 })
-  linkState()
+  if (labNumber === 1) linkState()
   if (existsSync(join(folders.state, 'known_hosts'))) return
   const login = ed25519Pair('etcd-deploy-lab')
   write('id_ed25519', login.private)
