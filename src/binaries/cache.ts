@@ -3,8 +3,8 @@ import { chmod, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
-import { makeDirectory } from '../make-directory.ts'
-import { DeployError } from '../errors.ts'
+import { makeDirectory } from '../base/make-directory.ts'
+import { DeployError } from '../base/errors.ts'
 import type { Sums } from './checksums.ts'
 
 export const binaryNames = ['etcd', 'etcdctl', 'etcdutl'] as const

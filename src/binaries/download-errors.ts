@@ -1,6 +1,6 @@
 import type { Dispatcher } from 'undici'
 
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 
 export function badAnswer(url: string, answer: Dispatcher.ResponseData, detail: string): DeployError {
   const status = answer.statusCode

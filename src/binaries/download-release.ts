@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import type { BinaryRequest } from './get.ts'
 import { fillFolder, type Entry } from './cache.ts'
 import { sumOf } from './checksums.ts'

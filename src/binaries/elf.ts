@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises'
 
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import type { Architecture } from '../inventory/model.ts'
 
 /** The fields of an ELF header that identify an architecture. */

@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path'
 
-import { DeployError, exitCode } from '../errors.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
 import type { BinarySource } from '../inventory/model.ts'
 import type { BinaryRequest } from './get.ts'
 import { binaryNames, fillFolder, readEntry, stampOf, writeEntry, type Entry, type Stamp } from './cache.ts'

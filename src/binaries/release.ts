@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-import { DeployError, exitCode } from '../errors.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
 import type { Architecture, BinarySource } from '../inventory/model.ts'
 
 export type ReleaseSource = Extract<BinarySource, { kind: 'official' | 'mirror' }>

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip, createGzip } from 'node:zlib'
 
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import type { Architecture } from '../inventory/model.ts'
 import { binaryNames, stampOf, type BinaryName, type Entry, type Stamp } from './cache.ts'
 import { checkVersion } from './check-version.ts'

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import type { CommonOptions } from '../session/options.ts'
 import { wholeName } from './unknown-command.ts'
 

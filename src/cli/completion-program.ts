@@ -1,7 +1,7 @@
 import { Argument, type Command } from 'commander'
 
-import type { Shell } from '../commands/completion/scripts.ts'
-import { exitCode, type ExitCode } from '../errors.ts'
+import type { Shell } from './completion-scripts.ts'
+import { exitCode, type ExitCode } from '../base/errors.ts'
 import { helped } from './command-options.ts'
 
 export function addCompletion(root: Command, end: (code: ExitCode) => void): void {
@@ -12,7 +12,7 @@ export function addCompletion(root: Command, end: (code: ExitCode) => void): voi
     .argument('[words...]', 'after --: print only what can follow these words; the script uses this')
     .action(async (shell: Shell, words: string[]) => {
       const [{ scripts }, { completions }] = await Promise.all([
-        import('../commands/completion/scripts.ts'),
+        import('./completion-scripts.ts'),
         import('./completions.ts'),
       ])
       process.stdout.write(words.length === 0 ? scripts[shell] : await completions(root, shell, words))

@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander'
 
-import { continueList, nodeNames, candidateLine, type Shell } from '../commands/completion/scripts.ts'
+import { continueList, nodeNames, candidateLine, type Shell } from './completion-scripts.ts'
 
 /** Returns one line for each completion of the last word. */
 export async function completions(root: Command, shell: Shell, words: readonly string[]): Promise<string> {

@@ -1,5 +1,5 @@
-import { exitCode, usageError, DeployError } from '../errors.ts'
-import { ownVersion } from '../own-version.ts'
+import { exitCode, usageError, DeployError } from '../base/errors.ts'
+import { ownVersion } from '../base/own-version.ts'
 
 export async function main(args: readonly string[]): Promise<number> {
   // Answered before any other module is loaded, because scripts and shell prompts call it often.

@@ -1,9 +1,9 @@
 import type { Command } from 'commander'
-import type { ExitCode } from '../errors.ts'
+import type { ExitCode } from '../base/errors.ts'
 import { basic, changing, withHostOptions, withFile } from './command-options.ts'
 import type { InitOptions } from '../session/inventory/answers.ts'
 import type { CommonOptions } from '../session/options.ts'
-import type { RunPlaybookOptions } from '../commands/run/command.ts'
+import type { RunPlaybookOptions } from '../features/cluster/run/command.ts'
 
 /** `init`, `run` and `inventory` work with files that the user owns. */
 export function addOwn(root: Command, end: (code: ExitCode) => void): void {
@@ -26,7 +26,9 @@ export function addOwn(root: Command, end: (code: ExitCode) => void): void {
     .option('--tls <mode>', 'mutual, server or off (default: mutual)')
     .option('--no-try', 'do not connect to the hosts')
     .action(async (file: string | undefined, options: InitOptions) =>
-      end(await (await import('../commands/init/command.ts')).init(withFile(options, file), root.version() ?? '')),
+      end(
+        await (await import('../features/cluster/init/command.ts')).init(withFile(options, file), root.version() ?? ''),
+      ),
     )
 
   changing(root.command('run'), ['run ./chrony.ts', 'run ./chrony.ts prod.ts --dry-run', 'run ./mine.ts --on node2'])
@@ -37,7 +39,7 @@ export function addOwn(root: Command, end: (code: ExitCode) => void): void {
     .argument('[inventory]', 'inventory file')
     .option('--dry-run', 'show its changes without applying them')
     .action(async (playbook: string, file: string | undefined, options: RunPlaybookOptions) =>
-      end(await (await import('../commands/run/command.ts')).runPlaybook(playbook, withFile(options, file))),
+      end(await (await import('../features/cluster/run/command.ts')).runPlaybook(playbook, withFile(options, file))),
     )
 
   basic(root.command('inventory'), ['inventory', 'inventory prod.ts --json'])
@@ -45,6 +47,6 @@ export function addOwn(root: Command, end: (code: ExitCode) => void): void {
     .argument('[inventory]', 'inventory file')
     .option('--json', 'print one JSON object')
     .action(async (file: string | undefined, options: CommonOptions) =>
-      end(await (await import('../commands/inventory/command.ts')).inventory(withFile(options, file))),
+      end(await (await import('../features/cluster/inventory/command.ts')).inventory(withFile(options, file))),
     )
 }

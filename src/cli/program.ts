@@ -1,9 +1,9 @@
 import { Command, Option } from 'commander'
 
-import { addAdopt } from './adopt-program.ts'
-import { addBackup } from './backup-program.ts'
-import { addCerts } from './certs-program.ts'
-import { addChangeIp } from './change-ip-program.ts'
+import { addAdopt } from '../features/adoption/cli.ts'
+import { addBackup } from '../features/backups/cli.ts'
+import { addCerts } from '../features/certificates/certs/cli.ts'
+import { addChangeIp } from '../features/addresses/cli.ts'
 import { addCompletion } from './completion-program.ts'
 import {
   abortable,
@@ -15,22 +15,22 @@ import {
   withHostOptions,
   examples,
 } from './command-options.ts'
-import { programs } from '../commands/endpoints/client-settings.ts'
+import { programs } from '../features/clients/endpoints/client-settings.ts'
 import type { OperationOptions } from '../session/operation/run.ts'
-import type { EndpointsOptions } from '../commands/endpoints/command.ts'
-import type { TlsEnableOptions } from '../commands/tls-enable/command.ts'
-import type { DownOptions } from '../commands/down/command.ts'
-import { addExec } from './exec-program.ts'
-import { addMember } from './member-program.ts'
-import { addMonitoring } from './monitoring-program.ts'
+import type { EndpointsOptions } from '../features/clients/endpoints/command.ts'
+import type { TlsEnableOptions } from '../features/certificates/tls-enable/command.ts'
+import type { DownOptions } from '../features/cluster/down/command.ts'
+import { addExec } from '../features/exec/cli.ts'
+import { addMember } from '../features/members/cli.ts'
+import { addMonitoring } from '../features/monitoring/cli.ts'
 import type { ChangeOptions } from '../session/options.ts'
 import { addOwn } from './playbook-program.ts'
-import { addRecover } from './recover-program.ts'
+import { addRecover } from '../features/recovery/cli.ts'
 import { keepRepeatedOptions } from './repeated-options.ts'
-import { addRotateCerts, withoutMachines } from './rotate-certs-program.ts'
-import { addSnapshot } from './snapshot-program.ts'
-import { addSpace } from './space-program.ts'
-import { addStatus } from './status-program.ts'
+import { addRotateCerts, withoutMachines } from '../features/certificates/rotate/cli.ts'
+import { addSnapshot } from '../features/backups/snapshot/cli.ts'
+import { addSpace } from '../features/space/cli.ts'
+import { addStatus } from '../features/status/cli.ts'
 
 /** Declares all commands. Each one loads its code only when it is called. */
 export function program(version: string, end: (code: number) => void): Command {
@@ -48,7 +48,7 @@ export function program(version: string, end: (code: number) => void): Command {
     .description('create the cluster, or change it to match the inventory')
     .argument('[inventory]', 'inventory file')
     .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('../commands/up/command.ts')).up(withFile(options, file))),
+      end(await (await import('../features/cluster/up/command.ts')).up(withFile(options, file))),
     )
 
   withHostOptions(root.command('plan'), ['plan', 'plan inventory.ts --detailed-exitcode'])
@@ -57,7 +57,7 @@ export function program(version: string, end: (code: number) => void): Command {
     .option('--on <nodes>', 'show only the changes on these nodes (names, separated by commas)')
     .option('--detailed-exitcode', 'exit with code 4 if there are changes')
     .action(async (file: string | undefined, options: ChangeOptions & { detailedExitcode?: true }) =>
-      end(await (await import('../commands/plan/command.ts')).plan(withFile(options, file))),
+      end(await (await import('../features/cluster/plan/command.ts')).plan(withFile(options, file))),
     )
 
   addStatus(root, end)
@@ -66,14 +66,14 @@ export function program(version: string, end: (code: number) => void): Command {
     .description('restart the members one at a time, the leader last')
     .argument('[inventory]', 'inventory file')
     .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('../commands/restart/command.ts')).restart(withFile(options, file))),
+      end(await (await import('../features/cluster/restart/command.ts')).restart(withFile(options, file))),
     )
 
   changing(root.command('stop'), ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
     .description('stop the cluster, or with --on some members; they start again when their hosts boot')
     .argument('[inventory]', 'inventory file')
     .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('../commands/stop/command.ts')).stop(withFile(options, file))),
+      end(await (await import('../features/cluster/stop/command.ts')).stop(withFile(options, file))),
     )
 
   withHostOptions(root.command('start'), ['start', 'start inventory.ts', 'start --on node1,node2'])
@@ -84,7 +84,7 @@ export function program(version: string, end: (code: number) => void): Command {
       'start only these nodes (names, separated by commas); the other hosts count only for the quorum',
     )
     .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('../commands/start/command.ts')).start(withFile(options, file))),
+      end(await (await import('../features/cluster/start/command.ts')).start(withFile(options, file))),
     )
 
   abortable(
@@ -104,7 +104,7 @@ export function program(version: string, end: (code: number) => void): Command {
     )
     .option('--no-snapshot', noSnapshot)
     .action(async (release: string | undefined, options: OperationOptions) =>
-      end(await (await import('../commands/upgrade/command.ts')).upgrade(release, options)),
+      end(await (await import('../features/upgrade/command.ts')).upgrade(release, options)),
     )
 
   addRotateCerts(root, end)
@@ -126,7 +126,7 @@ export function program(version: string, end: (code: number) => void): Command {
     .option('--without <names>', withoutMachines)
     .option('--no-snapshot', noSnapshot)
     .action(async (file: string | undefined, options: TlsEnableOptions) =>
-      end(await (await import('../commands/tls-enable/command.ts')).tlsEnable(withFile(options, file))),
+      end(await (await import('../features/certificates/tls-enable/command.ts')).tlsEnable(withFile(options, file))),
     )
 
   withHostOptions(root.command('down'), ['down', 'down inventory.ts --yes', 'down --without node3'])
@@ -138,7 +138,7 @@ export function program(version: string, end: (code: number) => void): Command {
       'ignore these members (names or IDs, separated by commas), because their hosts are lost or not in the inventory',
     )
     .action(async (file: string | undefined, options: DownOptions) =>
-      end(await (await import('../commands/down/command.ts')).down(withFile(options, file))),
+      end(await (await import('../features/cluster/down/command.ts')).down(withFile(options, file))),
     )
 
   addSnapshot(root, end)
@@ -170,7 +170,7 @@ export function program(version: string, end: (code: number) => void): Command {
     .option('--domain <domain>', 'for dns: the domain of the SRV records (default: the only DNS name in tls.sans)')
     .option('--json', 'print one JSON object')
     .action(async (file: string | undefined, options: EndpointsOptions) =>
-      end(await (await import('../commands/endpoints/command.ts')).endpoints(withFile(options, file))),
+      end(await (await import('../features/clients/endpoints/command.ts')).endpoints(withFile(options, file))),
     )
 
   addExec(root, end)

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { nearest } from '../nearest.ts'
+import { nearest } from '../base/nearest.ts'
 
 /**
  * Returns an error message if a word is no command. commander does not report it if `--help` follows: it prints the help of the words

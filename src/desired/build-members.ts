@@ -15,8 +15,8 @@ import {
   restoreTest,
   testService,
   testTimer,
-} from './backup-texts.ts'
-import type { Secret } from '../secret.ts'
+} from '../features/backups/job/texts.ts'
+import type { Secret } from '../base/secret.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'

@@ -1,4 +1,4 @@
-import { DeployError, exitCode, combineErrors, type ExitCode } from '../errors.ts'
+import { DeployError, exitCode, combineErrors, type ExitCode } from '../base/errors.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import { usagesOf } from '../pki/leaf.ts'

@@ -1,4 +1,4 @@
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
 import type { Certificate } from '../pki/certificate.ts'

@@ -1,6 +1,6 @@
 import type { Emit } from '../engine/events.ts'
 import { task } from '../engine/task.ts'
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import { areAllHealthy } from '../observe/all-healthy.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'

@@ -1,4 +1,4 @@
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import type { Binaries } from '../binaries/get.ts'
 import type { Emit } from '../engine/events.ts'
 import { task } from '../engine/task.ts'

@@ -1,4 +1,4 @@
-import { DeployError, combineErrors, refusedError } from '../errors.ts'
+import { DeployError, combineErrors, refusedError } from '../base/errors.ts'
 import { backdated } from '../pki/backdated.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import type { IssueTimes } from '../pki/leaf.ts'

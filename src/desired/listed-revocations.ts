@@ -1,4 +1,4 @@
-import { refusedError } from '../errors.ts'
+import { refusedError } from '../base/errors.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
 import { canonicalSerial } from '../pki/certificate.ts'

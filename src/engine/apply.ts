@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 
-import { DeployError, type ErrorFacts } from '../errors.ts'
+import { DeployError, type ErrorFacts } from '../base/errors.ts'
 import { collectProbes, hostOf } from './observe.ts'
 import type { Change, HostReading } from './playbook.ts'
 import type { Wave } from './plan.ts'

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import type { Connection, Script } from '../host/host.ts'
 import type { Writer } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { combineErrors, DeployError, DeployErrors } from '../errors.ts'
+import { combineErrors, DeployError, DeployErrors } from '../base/errors.ts'
 import { apply } from './apply.ts'
 import type { Emit } from './events.ts'
 import type { Locks } from './locks.ts'

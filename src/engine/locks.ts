@@ -1,4 +1,4 @@
-import { DeployError, exitCode, refusedError } from '../errors.ts'
+import { DeployError, exitCode, refusedError } from '../base/errors.ts'
 import type { Connection, Fence, Locked } from '../host/host.ts'
 import { collectProbes, hostOf } from './observe.ts'
 import type { HostReading } from './playbook.ts'

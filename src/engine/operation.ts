@@ -1,6 +1,6 @@
 import { open, readFile, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { makeDirectory } from '../make-directory.ts'
+import { makeDirectory } from '../base/make-directory.ts'
 
 /**
  * The record of an operation with several stages, from before the first change until after the last. It holds no progress: the current

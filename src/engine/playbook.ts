@@ -1,4 +1,4 @@
-import type { ErrorFacts } from '../errors.ts'
+import type { ErrorFacts } from '../base/errors.ts'
 import type { Script } from '../host/host.ts'
 import type { Problem } from './problem.ts'
 

@@ -1,4 +1,4 @@
-import { combineErrors } from '../errors.ts'
+import { combineErrors } from '../base/errors.ts'
 import type { Emit } from './events.ts'
 import type { Problem } from './problem.ts'
 

@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../errors.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
 import { runLocked } from './locked-run.ts'
 import { takeLocks } from './locks.ts'
 import { observe } from './observe.ts'

@@ -1,4 +1,4 @@
-import type { ErrorFacts } from '../errors.ts'
+import type { ErrorFacts } from '../base/errors.ts'
 
 /** Describes a failure of which only the host's error message shows the cause, such as a full disk or a read-only file system. */
 export function scriptFailure(

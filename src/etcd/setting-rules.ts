@@ -1,4 +1,4 @@
-import { nearest } from '../nearest.ts'
+import { nearest } from '../base/nearest.ts'
 import { cipherSuitesOf } from './cipher-suites.ts'
 import { type Flag, flags, hasFlag } from './flags.ts'
 import type { Problem } from './settings.ts'

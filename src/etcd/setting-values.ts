@@ -1,4 +1,4 @@
-import { nearest } from '../nearest.ts'
+import { nearest } from '../base/nearest.ts'
 import { featureGates, isSince, type Flag } from './flags.ts'
 import { fitsEnvFile } from './env-line.ts'
 import { byteCount, durationMs } from './units.ts'

@@ -1,4 +1,4 @@
-import { nearest } from '../nearest.ts'
+import { nearest } from '../base/nearest.ts'
 import { type FeatureGate, type Flag, type FlagName, flags, hasFlag } from './flags.ts'
 import { insteadOfUrls } from './one-port.ts'
 import { checkTogether } from './setting-rules.ts'

@@ -1,5 +1,5 @@
 import pLimit from 'p-limit'
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import type { SshTarget } from '../inventory/model.ts'
 import { attempts, type Attempts } from './attempts.ts'
 import type { Attempting, LoginOptions } from './ssh2/client.ts'

@@ -1,5 +1,5 @@
 import { unlessAborted } from './unless-aborted.ts'
-import { DeployError, HostSilent } from '../errors.ts'
+import { DeployError, HostSilent } from '../base/errors.ts'
 import type { SshTarget } from '../inventory/model.ts'
 import type { Attempting } from './ssh2/client.ts'
 import type { Connected } from './connected.ts'

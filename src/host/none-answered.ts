@@ -1,4 +1,4 @@
-import { DeployError, exitCode, HostSilent } from '../errors.ts'
+import { DeployError, exitCode, HostSilent } from '../base/errors.ts'
 import type { SshTarget } from '../inventory/model.ts'
 
 /** A failed login at one of a host's addresses. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import type { SshTarget } from '../inventory/model.ts'
 import { bestOf } from './best-of.ts'
 import type { Attempting, LoginOptions } from './ssh2/client.ts'

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { nearest } from '../nearest.ts'
+import { nearest } from '../base/nearest.ts'
 import { quoted } from './address.ts'
 import { keysAt, placesOf, type Path } from './schema-keys.ts'
 import { kindName, wrongKind } from './wrong-kind.ts'

@@ -2,7 +2,7 @@ import { realpath } from 'node:fs/promises'
 import { pathToFileURL, fileURLToPath } from 'node:url'
 import { loadFailure } from './load-failure.ts'
 import { registerHooks } from 'node:module'
-import { decodeText } from '../text-file.ts'
+import { decodeText } from '../base/text-file.ts'
 
 /** Imports a TypeScript or JavaScript file of the user. Error messages call it `what`. */
 export async function loadModule(

@@ -1,7 +1,7 @@
 import { lstat, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { cosmiconfig } from 'cosmiconfig'
-import { exitCode, usageError, DeployError } from '../errors.ts'
+import { exitCode, usageError, DeployError } from '../base/errors.ts'
 import { loadJson } from './load-json.ts'
 import { loadModule } from './load-module.ts'
 import type { Cluster } from './model.ts'

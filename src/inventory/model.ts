@@ -1,5 +1,5 @@
 import type { FoundMember } from '../etcd/found/member.ts'
-import type { Secret } from '../secret.ts'
+import type { Secret } from '../base/secret.ts'
 import type { ClientCertificateOptions, SubjectOptions } from './define.ts'
 
 /** The inventory after all checks, with defaults and converted units. All code except the loader uses this form. */

@@ -1,4 +1,4 @@
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import { listensOf } from '../etcd/urls.ts'
 import { isAddress } from './address.ts'
 import { defaultListen } from './endpoint.ts'

@@ -10,7 +10,7 @@ import type { Cluster, Node } from '../inventory/model.ts'
 import { memberAccess } from './etcdctl-shell.ts'
 import { isHealthy } from './members.ts'
 import { reached, type ObservedState } from './state.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 
 /** The answers of one healthy member about the cluster, and about members whose hosts are unreachable. */
 export interface AskedSeen {

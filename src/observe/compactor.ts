@@ -1,5 +1,5 @@
 import { hostOf } from '../engine/observe.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 import { memberToAsk } from './ask-cluster.ts'
 import { memberAccess } from './etcdctl-shell.ts'
 import type { SeeContext } from './hosts.ts'

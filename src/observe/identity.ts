@@ -1,4 +1,4 @@
-import { DeployError, exitCode, refusedError } from '../errors.ts'
+import { DeployError, exitCode, refusedError } from '../base/errors.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { MemberEntry } from '../etcd/etcdctl-output.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'

@@ -1,6 +1,6 @@
 import type { Emit } from '../engine/events.ts'
 import type { Problem } from '../engine/problem.ts'
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import { walDirOf } from '../etcd/layout.ts'
 import type { HostCluster } from '../inventory/model.ts'
 import { isHealthy } from './members.ts'

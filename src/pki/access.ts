@@ -1,4 +1,4 @@
-import { refusedError } from '../errors.ts'
+import { refusedError } from '../base/errors.ts'
 import { lstatSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { hasCode } from './publish.ts'

@@ -1,6 +1,6 @@
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import { createPrivateKey } from 'node:crypto'
-import { Secret } from '../secret.ts'
+import { Secret } from '../base/secret.ts'
 import { loadCaKey, replaceCaKey } from './files.ts'
 import { keyPem, readKey } from './keys.ts'
 import { encryptPkcs8 } from './pbes2.ts'

@@ -1,6 +1,6 @@
 import { createPublicKey } from 'node:crypto'
 import type { Subject } from '../inventory/model.ts'
-import type { Secret } from '../secret.ts'
+import type { Secret } from '../base/secret.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { keyPem, makeKey, type KeyAlgorithm } from './keys.ts'
 import { library, nameOf, randomSerial, signing, wholeSeconds } from './x509.ts'

@@ -1,6 +1,6 @@
 import { X509Certificate, createPublicKey } from 'node:crypto'
-import { DeployError, exitCode } from '../errors.ts'
-import type { Secret } from '../secret.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
+import type { Secret } from '../base/secret.ts'
 import { hexOf, sequenceIn, elements, extensionsOf } from './der.ts'
 import { subjectOf, type DistinguishedName } from './distinguished-name.ts'
 import { keyAlgorithm, readKey } from './keys.ts'

@@ -1,6 +1,6 @@
 import { bundleOf } from './certificate.ts'
 import type { PkiStore, StoredLeaf } from './store.ts'
-import type { Secret } from '../secret.ts'
+import type { Secret } from '../base/secret.ts'
 
 export interface HandoutFile {
   name: string

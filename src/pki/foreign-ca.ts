@@ -1,5 +1,5 @@
 import type { KeyObject } from 'node:crypto'
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import type { KeyPair } from './ca.ts'
 import { matchesKey, type Certificate } from './certificate.ts'
 import { keyPem, signingAlgorithm } from './keys.ts'

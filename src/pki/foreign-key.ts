@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
-import type { Secret } from '../secret.ts'
+import type { Secret } from '../base/secret.ts'
 import { notReadable, withPlainLines } from './file-format.ts'
 import { wrongPassphrase } from './wrong-passphrase.ts'
 

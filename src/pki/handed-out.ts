@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-import { makeDirectory } from '../make-directory.ts'
+import { makeDirectory } from '../base/make-directory.ts'
 import { newestOf } from './client-files.ts'
 import type { PkiStore, StoredLeaf } from './store.ts'
 

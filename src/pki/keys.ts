@@ -1,8 +1,8 @@
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import { createPrivateKey, generateKeyPair, type KeyObject } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { Tls } from '../inventory/model.ts'
-import { Secret } from '../secret.ts'
+import { Secret } from '../base/secret.ts'
 
 export type KeyAlgorithm = Tls['key']
 

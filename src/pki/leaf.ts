@@ -1,6 +1,6 @@
 import { createPublicKey } from 'node:crypto'
 import type { Name } from '@peculiar/x509'
-import { DeployError, refusedError } from '../errors.ts'
+import { DeployError, refusedError } from '../base/errors.ts'
 import type { Subject } from '../inventory/model.ts'
 import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'

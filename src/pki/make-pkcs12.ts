@@ -1,5 +1,5 @@
 import { createHash, createHmac, hash, randomBytes } from 'node:crypto'
-import { Secret } from '../secret.ts'
+import { Secret } from '../base/secret.ts'
 import type { KeyPair } from './ca.ts'
 import type { Certificate } from './certificate.ts'
 import { sequence, encode, integer, objectIdentifier } from './der.ts'

@@ -1,4 +1,4 @@
-import { DeployError, exitCode, refusedError, usageError } from '../errors.ts'
+import { DeployError, exitCode, refusedError, usageError } from '../base/errors.ts'
 import { closeCaKey, type CaKeys } from './ca-key.ts'
 import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
 import { isSameCa } from './certificate.ts'

@@ -1,4 +1,4 @@
-import { usageError } from '../errors.ts'
+import { usageError } from '../base/errors.ts'
 import type { RevealSecret, SecretSource } from '../inventory/model.ts'
 import type { Passphrase } from './ca-key.ts'
 

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { DeployError } from '../errors.ts'
-import { Secret } from '../secret.ts'
+import { DeployError } from '../base/errors.ts'
+import { Secret } from '../base/secret.ts'
 
 /** File contents, by their paths in the directory. */
 export type Files = Record<string, string | Uint8Array | Secret>

@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../errors.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
 import { canonicalSerial } from './certificate.ts'
 import { hexOf, signedFields, elements, type Element } from './der.ts'
 import { revocationReasons, type RevocationReason } from './revocation-reasons.ts'

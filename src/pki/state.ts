@@ -1,4 +1,4 @@
-import { refusedError } from '../errors.ts'
+import { refusedError } from '../base/errors.ts'
 import type { Node, NodeName } from '../inventory/model.ts'
 import type { LeafKind } from './leaf.ts'
 import type { RevocationReason } from './revocation-reasons.ts'

@@ -1,4 +1,4 @@
-import { DeployError, refusedError } from '../errors.ts'
+import { DeployError, refusedError } from '../base/errors.ts'
 import { openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
 import type { KeyPair } from './ca.ts'
 import { canonicalSerial, matchesKey, type Certificate } from './certificate.ts'

@@ -1,5 +1,5 @@
-import { usageError, type DeployError } from '../errors.ts'
-import type { Secret } from '../secret.ts'
+import { usageError, type DeployError } from '../base/errors.ts'
+import type { Secret } from '../base/secret.ts'
 
 /** An error without a cause, because nothing about a key or its passphrase may get into a log. */
 export function wrongPassphrase(passphrase: Secret, reason: string): DeployError {

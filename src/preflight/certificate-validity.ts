@@ -1,4 +1,4 @@
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import { asWarnings, refusal, errorOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { isDue } from '../pki/reissue.ts'

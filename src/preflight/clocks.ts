@@ -1,4 +1,4 @@
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import type { ObservedState } from '../observe/state.ts'
 import { durationText, offsetsOf, type Offset } from '../observe/clock-offsets.ts'

@@ -1,4 +1,4 @@
-import { DeployError, type ErrorFacts } from '../errors.ts'
+import { DeployError, type ErrorFacts } from '../base/errors.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { isSamePlace, type EndedMember } from '../pki/state.ts'

@@ -1,5 +1,5 @@
 import { warningOn, type Problem } from '../engine/problem.ts'
-import { HostSilent } from '../errors.ts'
+import { HostSilent } from '../base/errors.ts'
 import { quorumOf } from '../etcd/quorum.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { isHealthy, memberOfNode } from '../observe/members.ts'

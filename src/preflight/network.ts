@@ -1,4 +1,4 @@
-import { exitCode } from '../errors.ts'
+import { exitCode } from '../base/errors.ts'
 import { errorOn, type Problem } from '../engine/problem.ts'
 import { listenersOf, type Listener } from '../etcd/listeners.ts'
 import { listensOf } from '../etcd/urls.ts'

@@ -1,4 +1,4 @@
-import { refusedError, type DeployError } from '../errors.ts'
+import { refusedError, type DeployError } from '../base/errors.ts'
 
 /** `narrowed`: the command was given `--on`. */
 export function notFormed(narrowed: boolean): DeployError {

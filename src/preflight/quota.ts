@@ -1,4 +1,4 @@
-import { exitCode } from '../errors.ts'
+import { exitCode } from '../base/errors.ts'
 import { errorOn, refusalOn, warningOn, type Problem } from '../engine/problem.ts'
 import { nearlyFull, quotaOf } from '../etcd/quota.ts'
 import type { Cluster, Node } from '../inventory/model.ts'

@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../errors.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
 import { errorOn, type Problem } from '../engine/problem.ts'
 import type { Node } from '../inventory/model.ts'
 import type { ObservedState } from '../observe/state.ts'

@@ -1,4 +1,4 @@
-import { DeployError, exitCode, refusedError } from '../errors.ts'
+import { DeployError, exitCode, refusedError } from '../base/errors.ts'
 import type { AskPerson } from '../ui/ask.ts'
 import type { NodeName } from '../inventory/model.ts'
 import { guard, guardWhileCorrupt } from '../preflight/quorum/restart.ts'

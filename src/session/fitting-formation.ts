@@ -1,6 +1,6 @@
 import type { Formation } from '../desired/formation.ts'
 import { concerns, type Problem } from '../engine/problem.ts'
-import { combineErrors } from '../errors.ts'
+import { combineErrors } from '../base/errors.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { targetProblems } from '../observe/identity.ts'
 import type { ObservedState } from '../observe/state.ts'

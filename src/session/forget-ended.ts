@@ -1,4 +1,4 @@
-import { refusedError } from '../errors.ts'
+import { refusedError } from '../base/errors.ts'
 import type { Problem } from '../engine/problem.ts'
 import { refuse } from '../engine/refuse.ts'
 import { openPki } from '../pki/open.ts'

@@ -1,4 +1,4 @@
-import { DeployError, exitCode, refusedError } from '../errors.ts'
+import { DeployError, exitCode, refusedError } from '../base/errors.ts'
 import type { Emit } from '../engine/events.ts'
 import { attempts } from '../host/attempts.ts'
 import type { Connection } from '../host/host.ts'

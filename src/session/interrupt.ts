@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../errors.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
 
 /** The first Ctrl-C stops the run cleanly, the second one immediately. */
 export function onInterrupt(interruption: AbortController): () => void {

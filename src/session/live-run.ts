@@ -1,5 +1,5 @@
 import { AnotherRun } from '../engine/locks.ts'
-import { DeployErrors } from '../errors.ts'
+import { DeployErrors } from '../base/errors.ts'
 import { OperationUnfinished } from '../preflight/operation/unfinished.ts'
 import type { Session } from './session.ts'
 

@@ -1,4 +1,4 @@
-import { usageError, type ExitCode } from '../errors.ts'
+import { usageError, type ExitCode } from '../base/errors.ts'
 import { loadInventory } from '../inventory/load.ts'
 import type { Cluster, RevealSecret } from '../inventory/model.ts'
 import { openPki } from '../pki/open.ts'

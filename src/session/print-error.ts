@@ -1,4 +1,4 @@
-import type { ExitCode } from '../errors.ts'
+import type { ExitCode } from '../base/errors.ts'
 import { colorsOf } from '../ui/colors.ts'
 import { errorJson, exitCodeOf, wordError } from '../ui/errors.ts'
 import { jsonLine } from '../ui/json.ts'

@@ -1,5 +1,5 @@
 import type { EtcdStage } from '../desired/state.ts'
-import { DeployError } from '../errors.ts'
+import { DeployError } from '../base/errors.ts'
 import { seeHosts } from '../observe/hosts.ts'
 import { isHealthy } from '../observe/members.ts'
 import { reachedHosts } from '../observe/state.ts'

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { makeDirectory } from '../make-directory.ts'
-import { DeployError } from '../errors.ts'
-import { Secret } from '../secret.ts'
+import { makeDirectory } from '../base/make-directory.ts'
+import { DeployError } from '../base/errors.ts'
+import { Secret } from '../base/secret.ts'
 
 export interface FileToWrite {
   path: string

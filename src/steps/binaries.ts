@@ -1,5 +1,5 @@
 import { scriptFailure } from '../engine/script-failure.ts'
-import type { ErrorFacts } from '../errors.ts'
+import type { ErrorFacts } from '../base/errors.ts'
 import { allowInFapolicyd } from '../etcd/diagnosis.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { managedHeader } from '../etcd/unit.ts'
@@ -10,7 +10,7 @@ import { reachedHosts, withFiles, type FileSeen, type ReachedHost } from '../obs
 import { seenOnce, textFile, type FileWant } from '../desired/file.ts'
 import type { DesiredState, EtcdChange, EtcdStep } from '../desired/state.ts'
 import { hostChange } from './host-change.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 
 /** Installs etcd and its tools, after the host has verified them. A new member gets etcdutl only while it starts, to save time. */
 export const binaries: EtcdStep = {

@@ -6,7 +6,7 @@ import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import { hasQuorum, memberArguments, voters } from '../observe/members.ts'
 import { reached, type ObservedState } from '../observe/state.ts'
 import { databaseFile, neededBytes, wouldRaiseAlarm } from '../observe/stored-database.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 import { hostChange, without } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
 

@@ -5,11 +5,11 @@ import { isLeader, isHealthy } from '../observe/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import type { DesiredState, EtcdChange, EtcdStep } from '../desired/state.ts'
 import { scriptFailure } from '../engine/script-failure.ts'
-import type { ErrorFacts } from '../errors.ts'
+import type { ErrorFacts } from '../base/errors.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { Node, NodeName } from '../inventory/model.ts'
 import { memberAccess } from '../observe/etcdctl-shell.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 
 /**
  * Installs certificates, keys, CA bundles and revocation lists. etcd reads all of them except the CA bundles at every handshake. So no

@@ -4,7 +4,7 @@ import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, withFiles, type FileSeen, type ReachedHost } from '../observe/state.ts'
 import type { EtcdStep, EtcdChange } from '../desired/state.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 import { changeEach, hostChange } from './host-change.ts'
 import { otherDataOwner } from '../observe/data-owner.ts'
 

@@ -1,6 +1,6 @@
 import { envValues } from '../etcd/env-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 import { isHealthy } from '../observe/members.ts'
 import { differencesBetween, runsReplacedBinary } from '../desired/compare-process.ts'
 import type { ReachedHost } from '../observe/state.ts'

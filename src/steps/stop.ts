@@ -6,7 +6,7 @@ import { isLeader, transfereeFor, turnOf, voters } from '../observe/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import type { EtcdChange, EtcdStep } from '../desired/state.ts'
 import { hostChange, stopped } from './host-change.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 
 /** Stops the whole cluster: first all followers at once, then the leader. So no member becomes leader just before it is stopped. */
 export const stopAll: EtcdStep = {

@@ -8,7 +8,7 @@ import type { ReachedHost } from '../observe/state.ts'
 import { ownWrappers } from '../observe/wrappers.ts'
 import type { EtcdStep } from '../desired/state.ts'
 import { changeEach, memberFolders, stopped, without } from './host-change.ts'
-import { shellFile } from '../shell-file.ts'
+import { shellFile } from '../base/shell-file.ts'
 
 /** Stops and disables all members at once, because the cluster is being removed. */
 export const disableMember: EtcdStep = {

@@ -2,8 +2,8 @@ import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 
 import type { Ask } from '../engine/events.ts'
-import { DeployError, exitCode, refusedError } from '../errors.ts'
-import { Secret } from '../secret.ts'
+import { DeployError, exitCode, refusedError } from '../base/errors.ts'
+import { Secret } from '../base/secret.ts'
 import { cleanLine, wrap } from './text.ts'
 
 export interface AskPerson extends Ask {

@@ -1,4 +1,4 @@
-import { DeployError, DeployErrors, exitCode, type ErrorJson, type ExitCode } from '../errors.ts'
+import { DeployError, DeployErrors, exitCode, type ErrorJson, type ExitCode } from '../base/errors.ts'
 import type { Colors } from './colors.ts'
 import { clean, cleanLine, lastLines } from './text.ts'
 

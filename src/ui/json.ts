@@ -1,5 +1,5 @@
 import type { HostEvent, HostLine } from './host-lines.ts'
-import type { ErrorJson } from '../errors.ts'
+import type { ErrorJson } from '../base/errors.ts'
 import type { RunEvent } from '../engine/events.ts'
 import type { Renderer } from './renderer.ts'
 

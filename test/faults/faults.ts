@@ -18,7 +18,7 @@ const untilItEnded = 20_000
 const faults = {
   'ssh reset': {
     async strike(host) {
-      // Both ends notice this. Otherwise the lock would be held for up to a minute, which test/integration/faults-network.test.ts covers.
+      // Both ends notice this. Otherwise the lock would be held for up to a minute, which test/integration/faults/network.test.ts covers.
       await hostOutput(host, "pkill -KILL -f '^sshd: deploy'")
       return async () => {}
     },

@@ -9,7 +9,7 @@ export function commitNow(): Promise<string> {
 
 /** Returns a hash of the shipped files. Changes of tests and docs do not affect it. */
 export async function programNow(): Promise<string> {
-  const parts = ['src', 'playbooks', 'bin', 'bundle.ts', 'packaging', 'package-lock.json']
+  const parts = ['src', 'playbooks', 'bin', 'packaging', 'package-lock.json']
   const tree = await outputOf('git', ['ls-tree', 'HEAD', ...parts])
   const changed = await outputOf('git', ['diff', 'HEAD', '--', ...parts])
   const sum = createHash('sha256').update(`${tree}${changed}`).digest('hex').slice(0, 12)

@@ -1,5 +1,5 @@
 import type { AnyAuthMethod } from 'ssh2'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import type { Outcome } from './first-tries.ts'
 import { loginAdvice } from './login-advice.ts'

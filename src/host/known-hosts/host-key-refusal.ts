@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../../errors.ts'
+import { DeployError, exitCode } from '../../base/errors.ts'
 import { byOpenSsh } from '../auth/identity.ts'
 import type { Verdict } from './host-key-verdict.ts'
 import { fingerprint, keyType } from './entries.ts'

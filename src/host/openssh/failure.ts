@@ -1,4 +1,4 @@
-import { DeployError, exitCode } from '../../errors.ts'
+import { DeployError, exitCode } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import { convertPuttyKey } from '../auth/identity.ts'

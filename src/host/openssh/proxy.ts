@@ -1,4 +1,4 @@
-import type { DeployError } from '../../errors.ts'
+import type { DeployError } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import { administrativelyProhibited, forwardingRefusal } from '../ssh2/forward.ts'
 import type { Master } from './master.ts'

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import { SessionRefused, retryWhileBusy } from '../ssh2/channel.ts'
 import { rootShell, type Beside } from '../shell/beside-sudo.ts'
 import type { Escalation } from '../shell/command.ts'

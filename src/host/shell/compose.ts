@@ -1,7 +1,7 @@
 import { takePipe, type Beside } from './beside-sudo.ts'
 import type { FilePut, Script } from '../host.ts'
 import { quote } from './quote.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 import { sentBytes } from './upload.ts'
 
 export const prelude = shellFile(import.meta.url, './prelude.sh')

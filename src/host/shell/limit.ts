@@ -1,4 +1,4 @@
-import type { DeployError } from '../../errors.ts'
+import type { DeployError } from '../../base/errors.ts'
 import { deadlinePassed, interrupted, type Attempt } from './failures.ts'
 import type { RunOptions } from '../host.ts'
 import { startup, type Startup } from './startup.ts'

@@ -10,7 +10,7 @@ import { commandOutput, type CommandOutput } from './stream-output.ts'
 import type { Startup } from './startup.ts'
 import { orAborted } from './talk.ts'
 import { quote } from './quote.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 
 /** Longer than the host needs to kill a command that ignores SIGTERM. */
 const endingMs = 5000

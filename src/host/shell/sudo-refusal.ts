@@ -1,4 +1,4 @@
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { Attempt } from './failures.ts'
 import type { Ending } from './process.ts'
 

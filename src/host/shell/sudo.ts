@@ -1,5 +1,5 @@
 import { untilReady } from './ready.ts'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import { wrongPassword } from './sudo-refusal.ts'
 import { passwordFrame, type Beside } from './beside-sudo.ts'
 import type { Attempt } from './failures.ts'

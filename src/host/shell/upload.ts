@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { FilePut, Script } from '../host.ts'
 import { readFile } from 'node:fs/promises'
 

@@ -1,6 +1,6 @@
 import { access } from 'node:fs/promises'
 import type { SshTarget } from '../../inventory/model.ts'
-import { ownUser } from '../../own-user.ts'
+import { ownUser } from '../../base/own-user.ts'
 
 /**
  * Returns the user for a login for which the inventory sets none. `ssh -G` also prints ssh's defaults: a jump host then uses the values of

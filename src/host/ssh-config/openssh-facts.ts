@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { DeployError, exitCode } from '../../errors.ts'
+import { DeployError, exitCode } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import { expandHome } from '../home.ts'
 import { knownHostsFiles } from '../known-hosts/files.ts'

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Duplex, type Readable, type Writable } from 'node:stream'
-import { DeployError, exitCode } from '../../errors.ts'
+import { DeployError, exitCode } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import type { Reached } from './reach.ts'
 import { expandTokens } from './tokens.ts'

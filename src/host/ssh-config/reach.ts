@@ -1,6 +1,6 @@
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { DeployError, HostSilent } from '../../errors.ts'
+import { DeployError, HostSilent } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import { throughCommand } from './proxy-command.ts'
 

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { usageError } from '../../errors.ts'
+import { usageError } from '../../base/errors.ts'
 
 /** Refuses a file that OpenSSH misreads: it takes the line ends of old Macintosh programs for one long line, perhaps a comment. */
 export async function refuseUnreadable(config: string): Promise<void> {

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import type { ClientChannel } from 'ssh2'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { Client } from './client.ts'
 import type { Attempt } from '../shell/failures.ts'
 import { connectionLost } from '../shell/failures.ts'

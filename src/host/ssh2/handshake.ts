@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream'
 import type { Client as SshClient } from 'ssh2'
 import ssh2 from 'ssh2'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { HostKeyCheck } from '../known-hosts/host-key.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import type { Login } from '../auth/login.ts'

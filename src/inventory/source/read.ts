@@ -1,4 +1,4 @@
-import { readText } from '../../text-file.ts'
+import { readText } from '../../base/text-file.ts'
 
 /** Reads the source of an inventory. JSON is returned as the module that would export it, so that its lines can be found in the same way. */
 export async function readSource(file: string): Promise<string> {

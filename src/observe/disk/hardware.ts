@@ -1,8 +1,8 @@
 import { hostOf } from '../../engine/observe.ts'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 import type { SeeContext } from '../hosts.ts'
 
 export interface Hardware {

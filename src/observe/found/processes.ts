@@ -1,6 +1,6 @@
 import type { Starter } from '../../etcd/found/member.ts'
 import { readLogIds, type LogIds } from '../../etcd/log-ids.ts'
-import { withoutUtf16 } from '../../text-file.ts'
+import { withoutUtf16 } from '../../base/text-file.ts'
 import { sharedWith, taskOf } from './shared-unit.ts'
 
 /** An etcd that runs on a host, as `find-etcd.sh` reports it. */

@@ -1,8 +1,8 @@
 import type { Emit } from '../../engine/events.ts'
 import { hostOf } from '../../engine/observe.ts'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { Connection } from '../../host/host.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 import { foundEtcd, type FoundEtcd } from './etcd.ts'
 import { readProcesses } from './processes.ts'
 

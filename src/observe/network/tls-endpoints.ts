@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect as connectTcp } from 'node:net'
 import type { Duplex } from 'node:stream'
 
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { MemberMetrics } from '../../etcd/metrics.ts'
 import type { Connection } from '../../host/host.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'

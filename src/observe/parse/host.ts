@@ -1,4 +1,4 @@
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { HostReading } from '../../engine/playbook.ts'
 import type { Architecture, Cluster } from '../../inventory/model.ts'
 import { layoutOf } from '../../etcd/layout.ts'

@@ -9,7 +9,7 @@ import { logDirOf } from '../v2-keys.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
 import type { HostSeen, ReachedHost } from '../state.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 
 /** Files whose text is read; of the others, only the SHA-256. */
 function textFiles(cluster: Cluster): string[] {

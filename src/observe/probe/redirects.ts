@@ -1,7 +1,7 @@
 import type { Probe, ProbeOutput } from '../../engine/playbook.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import { translationNames } from '../network/redirect-rules.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 
 /** Facts about a host that are read only while members that lost each other's addresses are reconnected. */
 export interface RecoverySeen {

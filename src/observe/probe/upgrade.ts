@@ -2,7 +2,7 @@ import type { Probe, ProbeOutput } from '../../engine/playbook.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { minorSeries } from '../../etcd/versions.ts'
 import type { HostCluster } from '../../inventory/model.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 
 /** Facts about a host that are read only during a change of etcd's version. */
 export interface UpgradeSeen {

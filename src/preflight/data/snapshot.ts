@@ -1,5 +1,5 @@
 import { refusal, type Problem } from '../../engine/problem.ts'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import type { SnapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { compareVersions, minorSeries } from '../../etcd/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'

@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path'
 
 import { readOperation, removeOperation, type OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
-import { DeployError, exitCode } from '../../errors.ts'
+import { DeployError, exitCode } from '../../base/errors.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { Move } from '../../inventory/move.ts'
 import { formsNewCluster, operationNames } from '../../engine/operation-names.ts'

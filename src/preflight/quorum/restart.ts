@@ -1,5 +1,5 @@
 import { mayTakeDown, type Verdict } from '../../etcd/quorum.ts'
-import { exitCode } from '../../errors.ts'
+import { exitCode } from '../../base/errors.ts'
 import type { Change } from '../../engine/playbook.ts'
 import { errorOn, refusal, type Problem } from '../../engine/problem.ts'
 import type { Cluster } from '../../inventory/model.ts'

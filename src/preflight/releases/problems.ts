@@ -1,5 +1,5 @@
 import type { Problem } from '../../engine/problem.ts'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import { advisoriesOf } from './advisories.ts'
 import { compareVersions, sameSeries } from '../../etcd/versions.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'

@@ -1,7 +1,7 @@
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
-import { usageError, type DeployError } from '../../errors.ts'
+import { usageError, type DeployError } from '../../base/errors.ts'
 import { pathText, type Problem } from '../../inventory/describe.ts'
 import type { AskPerson } from '../../ui/ask.ts'
 import type { CommonOptions } from '../options.ts'

@@ -1,7 +1,7 @@
 import { lstat, stat, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { DeployError, usageError } from '../../errors.ts'
+import { DeployError, usageError } from '../../base/errors.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { tryInventory } from '../../inventory/trial.ts'
 

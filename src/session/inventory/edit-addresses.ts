@@ -4,7 +4,7 @@ import { editInventory, type InventoryEdit } from '../../inventory/source/edit.t
 import type { Cluster } from '../../inventory/model.ts'
 import { sameEndpoints, type Move } from '../../inventory/move.ts'
 import { editInventoryFile, type Editing } from './edit.ts'
-import { readText } from '../../text-file.ts'
+import { readText } from '../../base/text-file.ts'
 import type { Session } from '../session.ts'
 import { afterEdits } from './validate-edits.ts'
 

@@ -2,7 +2,7 @@ import { accessSync, constants, readFileSync, realpathSync, statSync } from 'nod
 import { dirname } from 'node:path'
 
 import { writeFiles } from '../write-files.ts'
-import { DeployError, exitCode } from '../../errors.ts'
+import { DeployError, exitCode } from '../../base/errors.ts'
 import { pathText } from '../../inventory/describe.ts'
 import { editInventory, shown, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -11,7 +11,7 @@ import { stillNamed } from '../../inventory/still-named.ts'
 import { tryInventory } from '../../inventory/trial.ts'
 import { unifiedDiff } from '../../desired/unified-diff.ts'
 import { notConfirmed } from '../confirm.ts'
-import { decodeText, encodeLike } from '../../text-file.ts'
+import { decodeText, encodeLike } from '../../base/text-file.ts'
 import type { Session } from '../session.ts'
 
 /** `computed`: code computes the value, so the file was not edited, and the command has printed the edit to make. */

@@ -1,6 +1,6 @@
-import { usageError } from '../../errors.ts'
+import { usageError } from '../../base/errors.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
-import { nearest } from '../../nearest.ts'
+import { nearest } from '../../base/nearest.ts'
 
 /** Returns the node that the command line names. `option` and `next` complete the error message. */
 export function nodeNamed(

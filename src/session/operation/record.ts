@@ -8,7 +8,7 @@ import { recordPath } from '../../preflight/operation/unfinished.ts'
 import { operationNames } from '../../engine/operation-names.ts'
 import type { Session } from '../session.ts'
 import { movesRecorded, reachedAt } from './recorded-places.ts'
-import { ownUser } from '../../own-user.ts'
+import { ownUser } from '../../base/own-user.ts'
 
 export interface PauseOptions {
   continue?: true

@@ -5,17 +5,18 @@ import { finishLine, type KnownOperation, type Progress, type RecordedOperation 
 
 /** All operations, by the name in their records. Each is loaded only if its record is found, which is rare. */
 const operations = {
-  adopt: async () => (await import('../../commands/adopt/recorded.ts')).recordedAdoption,
-  'change-ip': async () => (await import('../../commands/change-ip/recorded.ts')).recordedAddressChange,
-  'exec --rolling': async () => (await import('../../commands/exec/recorded.ts')).recordedRolling,
-  'member add': async () => (await import('../../commands/member/recorded.ts')).recordedAddition,
-  'member remove': async () => (await import('../../commands/member/recorded.ts')).recordedRemoval,
-  'member replace': async () => (await import('../../commands/member/recorded.ts')).recordedReplacement,
-  recover: async () => (await import('../restore/recorded.ts')).recordedRestoration,
-  'rotate-certs --ca': async () => (await import('../../commands/rotate-certs/recorded.ts')).recordedRotation,
-  'snapshot restore --replace': async () => (await import('../restore/recorded.ts')).recordedRestoration,
-  'tls enable': async () => (await import('../../commands/tls-enable/recorded.ts')).recordedTlsEnable,
-  upgrade: async () => (await import('../../commands/upgrade/recorded.ts')).recordedUpgrade,
+  adopt: async () => (await import('../../features/adoption/recorded.ts')).recordedAdoption,
+  'change-ip': async () => (await import('../../features/addresses/recorded.ts')).recordedAddressChange,
+  'exec --rolling': async () => (await import('../../features/exec/recorded.ts')).recordedRolling,
+  'member add': async () => (await import('../../features/members/recorded.ts')).recordedAddition,
+  'member remove': async () => (await import('../../features/members/recorded.ts')).recordedRemoval,
+  'member replace': async () => (await import('../../features/members/recorded.ts')).recordedReplacement,
+  recover: async () => (await import('../../features/backups/restore/recorded.ts')).recordedRestoration,
+  'rotate-certs --ca': async () => (await import('../../features/certificates/rotate/recorded.ts')).recordedRotation,
+  'snapshot restore --replace': async () =>
+    (await import('../../features/backups/restore/recorded.ts')).recordedRestoration,
+  'tls enable': async () => (await import('../../features/certificates/tls-enable/recorded.ts')).recordedTlsEnable,
+  upgrade: async () => (await import('../../features/upgrade/recorded.ts')).recordedUpgrade,
 }
 
 /** The plain `snapshot restore` is not in the list, as other commands neither run its stages nor cancel it. */

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 
 import type { Emit } from '../../engine/events.ts'
-import { DeployError } from '../../errors.ts'
+import { DeployError } from '../../base/errors.ts'
 import { snapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { snapshotSummer } from '../../etcd/snapshot-sum.ts'
 import type { Host } from '../../host/host.ts'

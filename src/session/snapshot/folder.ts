@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Cluster } from '../../inventory/model.ts'
-import { makeDirectory } from '../../make-directory.ts'
+import { makeDirectory } from '../../base/make-directory.ts'
 
 /** Creates the directory beside the inventory for snapshots that no user has named. */
 export function snapshotFolder({ file }: Cluster): string {

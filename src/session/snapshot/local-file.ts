@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 
-import { usageError, DeployError } from '../../errors.ts'
+import { usageError, DeployError } from '../../base/errors.ts'
 
 /** A file that gets its name only when it is complete, and never overwrites another file. */
 export interface SnapshotFile {

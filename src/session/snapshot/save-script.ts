@@ -4,7 +4,7 @@ import type { Script } from '../../host/host.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import { shellFile } from '../../shell-file.ts'
+import { shellFile } from '../../base/shell-file.ts'
 
 /** The line before the data. */
 export interface SnapshotHeader {

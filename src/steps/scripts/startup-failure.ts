@@ -1,4 +1,4 @@
-import type { ErrorFacts } from '../../errors.ts'
+import type { ErrorFacts } from '../../base/errors.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
 import { diagnose, type Diagnosis } from '../../etcd/diagnosis.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'

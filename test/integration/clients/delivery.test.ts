@@ -1,6 +1,6 @@
 import { rootCertificates } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ClusterStatus } from '../../../src/commands/status/model.ts'
+import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import type { DeliverOptions } from '../../../src/inventory/define.ts'
 import { bundleOf } from '../../../src/pki/certificate.ts'
 import { cutPort, healPorts, hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'

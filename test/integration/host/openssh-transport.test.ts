@@ -15,7 +15,7 @@ import { ForwardingRefused } from '../../../src/host/ssh2/forward.ts'
 import type { Connection, Host } from '../../../src/host/host.ts'
 import { openSshTransport } from '../../../src/host/openssh/transport.ts'
 import type { SshTarget } from '../../../src/inventory/model.ts'
-import { Secret } from '../../../src/secret.ts'
+import { Secret } from '../../../src/base/secret.ts'
 import { isIncluded } from '../support/is-included.ts'
 import { hasSshd, loopbackSshd as realSshd, unauthorizedKey } from './loopback-sshd.ts'
 

@@ -11,7 +11,7 @@ import type { ConnectOptions } from '../../../src/host/connect.ts'
 import { connect, connectAll } from '../../../src/host/connect.ts'
 import type { Host, RunOptions } from '../../../src/host/host.ts'
 import type { SshTarget } from '../../../src/inventory/model.ts'
-import { Secret } from '../../../src/secret.ts'
+import { Secret } from '../../../src/base/secret.ts'
 import { hasSshd, loopbackSshd as realSshd, unauthorizedKey } from './loopback-sshd.ts'
 import { isIncluded } from '../support/is-included.ts'
 

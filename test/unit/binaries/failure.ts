@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { DeployError } from '../../../src/errors.ts'
+import { DeployError } from '../../../src/base/errors.ts'
 
 /** Returns the error of a rejected promise. */
 export async function failure(promise: Promise<unknown>): Promise<DeployError> {

@@ -16,7 +16,7 @@ const allowed = [
   'src/engine/operation.ts: beneath',
   // A state in the output of `certs list`.
   'docs/certificates.md: `former`',
-  'src/commands/certs/entry.ts: `former`',
+  'src/features/certificates/certs/entry.ts: `former`',
 ]
 
 /** Without the history of messages in CHANGELOG.md, and without messages.md, which is generated from the messages in src/. */

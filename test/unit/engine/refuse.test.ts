@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { refuse } from '../../../src/engine/refuse.ts'
-import { DeployError } from '../../../src/errors.ts'
+import { DeployError } from '../../../src/base/errors.ts'
 
 const [first, second] = ['first', 'second'].map((message) => ({ error: new DeployError({ message }) }))
 

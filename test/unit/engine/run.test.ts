@@ -10,7 +10,7 @@ import type { Change, Stage, Step, Provider } from '../../../src/engine/playbook
 import { recordPause } from '../../../src/engine/intent.ts'
 import { converge } from '../../../src/engine/run.ts'
 import type { RunContext } from '../../../src/engine/run-context.ts'
-import { DeployError, exitCode } from '../../../src/errors.ts'
+import { DeployError, exitCode } from '../../../src/base/errors.ts'
 import type { Host, RunOptions, Script } from '../../../src/host/host.ts'
 
 // A small rotation: two stages with a pause between them. The state of a host is the words that it holds.

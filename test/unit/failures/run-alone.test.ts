@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { runAlone } from '../../failures/run-alone.ts'
 
-const file = 'test/integration/up.test.ts'
+const file = 'test/integration/cluster/up.test.ts'
 const env = { LAB: undefined, FULL: undefined, SEED: undefined }
 
 test('names are quoted for the shell and match as regular expressions', () => {

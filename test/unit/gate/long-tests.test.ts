@@ -5,7 +5,7 @@ const seeds = Array.from({ length: 300 }, (_, index) => index * 7919)
 
 test('two tests are chosen, at least one of them for changed source files', () => {
   for (const seed of seeds) {
-    const chosen = chooseLongTests(seed, ['src/commands/change-ip/command.ts', 'README.md'])
+    const chosen = chooseLongTests(seed, ['src/features/addresses/command.ts', 'README.md'])
     expect(new Set(chosen).size).toBe(2)
     expect(chosen.filter((name) => /change-ip|renumbered/.test(name)).length).toBeGreaterThanOrEqual(1)
   }

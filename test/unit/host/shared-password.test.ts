@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { connectAll } from '../../../src/host/connect.ts'
 import { firstTries } from '../../../src/host/auth/first-tries.ts'
 import type { SecretSource, SshTarget } from '../../../src/inventory/model.ts'
-import { Secret } from '../../../src/secret.ts'
+import { Secret } from '../../../src/base/secret.ts'
 import { hostKey, passwordServer, shellServer } from './ssh-server.ts'
 
 const source: SecretSource = { from: 'prompt', label: 'SSH password' }

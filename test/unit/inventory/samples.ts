@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { DeployErrors } from '../../../src/errors.ts'
+import { DeployErrors } from '../../../src/base/errors.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { examineInventory, refusal } from '../../../src/inventory/resolve.ts'
 import type { Surroundings } from '../../../src/inventory/ssh.ts'

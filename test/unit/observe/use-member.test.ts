@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { proxyVariables } from '../../../src/etcd/proxies.ts'
-import { shellFile } from '../../../src/shell-file.ts'
+import { shellFile } from '../../../src/base/shell-file.ts'
 
 test('etcdctl ignores every proxy variable that the unit removes for etcd', () => {
   const script = shellFile(import.meta.url, '../../../src/observe/use-member.sh')

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ReachedHost } from '../../../src/observe/state.ts'
 import { readV2Keys, v2KeysOf, v2Sentence } from '../../../src/observe/v2-keys.ts'
-import { shellFile } from '../../../src/shell-file.ts'
+import { shellFile } from '../../../src/base/shell-file.ts'
 import { runHere, temporaryFolder } from '../steps/local-script.ts'
 import { cluster, host, reading } from './samples.ts'
 

@@ -13,7 +13,7 @@ const repository = fileURLToPath(new URL('../../..', import.meta.url))
 const installed = mkdtempSync(join(tmpdir(), 'etcd-deploy-bundle-'))
 
 beforeAll(async () => {
-  await run(process.execPath, ['bundle.ts', join(installed, 'dist/bundle')], { cwd: repository })
+  await run(process.execPath, ['packaging/bundle.ts', join(installed, 'dist/bundle')], { cwd: repository })
   for (const part of ['bin', 'package.json']) cpSync(join(repository, part), join(installed, part), { recursive: true })
 })
 afterAll(() => rmSync(installed, { recursive: true, force: true }))

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { DeployError } from '../../../src/errors.ts'
+import { DeployError } from '../../../src/base/errors.ts'
 import {
   bundleOf,
   canonicalSerial,
@@ -11,7 +11,7 @@ import {
   signedBy,
 } from '../../../src/pki/certificate.ts'
 import { makeLeaf } from '../../../src/pki/leaf.ts'
-import { Secret } from '../../../src/secret.ts'
+import { Secret } from '../../../src/base/secret.ts'
 import { openssl, temporaryFile, temporaryFolder } from './openssl.ts'
 import { leafRequest, sampleCa } from './samples.ts'
 

@@ -8,7 +8,7 @@ import { bundleOf, matchesKey, readCertificate, signedBy } from '../../../src/pk
 import type { KeyPair } from '../../../src/pki/ca.ts'
 import { makeLeaf } from '../../../src/pki/leaf.ts'
 import { sansOf } from '../../../src/pki/sans.ts'
-import { Secret } from '../../../src/secret.ts'
+import { Secret } from '../../../src/base/secret.ts'
 import { openssl, temporaryFile } from './openssl.ts'
 import { leafRequest, notBefore, sampleCa } from './samples.ts'
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { exitCode } from '../../../src/errors.ts'
+import { exitCode } from '../../../src/base/errors.ts'
 import { readCertificate } from '../../../src/pki/certificate.ts'
 import { crlSignedBy, makeCrl } from '../../../src/pki/crl.ts'
 import { readCrl } from '../../../src/pki/read-crl.ts'

@@ -1,7 +1,7 @@
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { exitCode } from '../../../src/errors.ts'
+import { exitCode } from '../../../src/base/errors.ts'
 import { signedBy } from '../../../src/pki/certificate.ts'
 import { createPki, openPki } from '../../../src/pki/open.ts'
 import type { PkiStore } from '../../../src/pki/store.ts'

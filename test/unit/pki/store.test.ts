@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { DeployError, exitCode } from '../../../src/errors.ts'
+import { DeployError, exitCode } from '../../../src/base/errors.ts'
 import { matchesKey, signedBy } from '../../../src/pki/certificate.ts'
 import { createPki, openPki } from '../../../src/pki/open.ts'
 import type { Node } from '../../../src/inventory/model.ts'

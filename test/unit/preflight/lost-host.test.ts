@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { DeployError, HostSilent } from '../../../src/errors.ts'
+import { DeployError, HostSilent } from '../../../src/base/errors.ts'
 import { mayBeLost, waysWithout } from '../../../src/preflight/lost-host.ts'
 import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries } from '../observe/samples.ts'

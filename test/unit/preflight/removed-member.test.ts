@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DeployError } from '../../../src/errors.ts'
+import { DeployError } from '../../../src/base/errors.ts'
 import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
 import { isAbout, leaverNamed, leaverRecorded } from '../../../src/preflight/removed-member.ts'
 import type { ObservedState } from '../../../src/observe/state.ts'

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { recorderProblems } from '../../../src/preflight/system.ts'
 import { interpreters } from '../host/local-shell.ts'
 import { cluster } from '../observe/samples.ts'
-import { shellFile } from '../../../src/shell-file.ts'
+import { shellFile } from '../../../src/base/shell-file.ts'
 
 const seeRecorder = shellFile(import.meta.url, '../../../src/observe/probe/recorder.sh')
 

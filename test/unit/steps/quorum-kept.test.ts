@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { nextWave } from '../../../src/engine/plan.ts'
-import { leaveCluster } from '../../../src/commands/member/remove-steps.ts'
+import { leaveCluster } from '../../../src/features/members/remove-steps.ts'
 import { withHost, type ObservedState } from '../../../src/observe/state.ts'
 import { adds, cases, removes, replaces } from './quorum-cases.ts'
 import { formed, mixtures, ofSize, seenIn, type Mixture } from './quorum-states.ts'

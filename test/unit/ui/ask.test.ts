@@ -3,7 +3,7 @@ import { stripVTControlCharacters } from 'node:util'
 
 import { beforeEach, describe, expect, test } from 'vitest'
 
-import type { DeployError } from '../../../src/errors.ts'
+import type { DeployError } from '../../../src/base/errors.ts'
 import { createAsk } from '../../../src/ui/ask.ts'
 
 let shown = ''

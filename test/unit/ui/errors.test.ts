@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import { DeployError, DeployErrors } from '../../../src/errors.ts'
+import { DeployError, DeployErrors } from '../../../src/base/errors.ts'
 import { noColors } from '../../../src/ui/colors.ts'
 import { errorJson, exitCodeOf, wordError } from '../../../src/ui/errors.ts'
 

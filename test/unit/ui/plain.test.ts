@@ -4,7 +4,7 @@ import type { RunEvent } from '../../../src/engine/events.ts'
 import { noColors } from '../../../src/ui/colors.ts'
 import { jsonLine } from '../../../src/ui/json.ts'
 import { plainRenderer } from '../../../src/ui/plain.ts'
-import { Secret } from '../../../src/secret.ts'
+import { Secret } from '../../../src/base/secret.ts'
 
 let nowMs = 0
 let text = ''

@@ -9,7 +9,7 @@ import { readOffers } from '../../../../src/host/auth/key-offers.ts'
 import type { LoginMeans } from '../../../../src/host/auth/login-ways.ts'
 import { login } from '../../../../src/host/auth/login.ts'
 import type { RevealSecret, SecretSource, SshTarget } from '../../../../src/inventory/model.ts'
-import { Secret } from '../../../../src/secret.ts'
+import { Secret } from '../../../../src/base/secret.ts'
 import { sshTarget } from '../target.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
 

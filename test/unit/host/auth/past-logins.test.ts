@@ -7,7 +7,7 @@ import { attempts } from '../../../../src/host/attempts.ts'
 import { connectAll, type ConnectOptions } from '../../../../src/host/connect.ts'
 import type { Connection } from '../../../../src/host/host.ts'
 import type { SshTarget } from '../../../../src/inventory/model.ts'
-import { Secret } from '../../../../src/secret.ts'
+import { Secret } from '../../../../src/base/secret.ts'
 import { factorServer, hostKey, passwordServer, shellServer, sshServer } from '../ssh-server.ts'
 
 const key = hostKey()

@@ -7,7 +7,7 @@ import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
 import { connect } from '../../../../src/host/connect.ts'
 import { answerPrompts, type Answering } from '../../../../src/host/auth/second-factor.ts'
 import type { SshTarget } from '../../../../src/inventory/model.ts'
-import { Secret } from '../../../../src/secret.ts'
+import { Secret } from '../../../../src/base/secret.ts'
 import { factorServer, hostKey } from '../ssh-server.ts'
 
 const server = hostKey()

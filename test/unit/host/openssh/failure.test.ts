@@ -3,7 +3,7 @@ import { connect } from '../../../../src/host/connect.ts'
 import { deadline } from '../../../../src/host/shell/deadline.ts'
 import { loginFailure } from '../../../../src/host/openssh/failure.ts'
 import { questions } from '../../../../src/host/openssh/questions.ts'
-import { Secret } from '../../../../src/secret.ts'
+import { Secret } from '../../../../src/base/secret.ts'
 import { silentHost } from '../ssh-server.ts'
 import { sshTarget } from '../target.ts'
 

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest'
 import type { Escalation } from '../../../../src/host/shell/command.ts'
 import { remoteCommand } from '../../../../src/host/shell/command.ts'
 import { composeRun, composeScript } from '../../../../src/host/shell/compose.ts'
-import { Secret } from '../../../../src/secret.ts'
+import { Secret } from '../../../../src/base/secret.ts'
 
 const loginShells = ['sh', 'bash', 'dash', 'zsh', 'fish', 'tcsh', 'ksh'].filter(
   (name) => spawnSync(name, ['-c', 'true']).status === 0,

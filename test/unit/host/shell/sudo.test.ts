@@ -6,7 +6,7 @@ import type { Outcome, Turn } from '../../../../src/host/auth/first-tries.ts'
 import { startup } from '../../../../src/host/shell/startup.ts'
 import { sudoRefusal, withRules } from '../../../../src/host/shell/sudo-refusal.ts'
 import { passSudo } from '../../../../src/host/shell/sudo.ts'
-import { Secret } from '../../../../src/secret.ts'
+import { Secret } from '../../../../src/base/secret.ts'
 
 const attempt = { host: 'node1', target: 'ops@10.0.0.1:22', what: 'read the host' }
 const token = 'abc'

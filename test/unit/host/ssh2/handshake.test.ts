@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import ssh2 from 'ssh2'
 import { expect, onTestFinished, test } from 'vitest'
 
-import type { DeployError } from '../../../../src/errors.ts'
+import type { DeployError } from '../../../../src/base/errors.ts'
 import { connect } from '../../../../src/host/connect.ts'
 import type { SshTarget } from '../../../../src/inventory/model.ts'
 import { hostKey } from '../ssh-server.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkRemaining } from '../../../../src/commands/member/repair.ts'
+import { checkRemaining } from '../../../../src/features/members/repair.ts'
 import { compareHashes, type Hashes } from '../../../../src/observe/integrity/compare-hashes.ts'
 import { cluster, host } from '../samples.ts'
 

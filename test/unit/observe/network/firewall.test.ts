@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { openingCommand, readFirewall } from '../../../../src/observe/network/firewall.ts'
-import { shellFile } from '../../../../src/shell-file.ts'
+import { shellFile } from '../../../../src/base/shell-file.ts'
 import { peersProbe } from '../../../../src/observe/probe/host.ts'
 import { readPeers } from '../../../../src/observe/parse/network.ts'
 import type { ReachedHost } from '../../../../src/observe/state.ts'

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { readFirewall } from '../../../../src/observe/network/firewall.ts'
 import { parseHeader } from '../../../../src/session/snapshot/save-script.ts'
-import { shellFile } from '../../../../src/shell-file.ts'
+import { shellFile } from '../../../../src/base/shell-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
 
 test('a snapshot at which etcdutl panics has the first line of the panic in its header', async () => {

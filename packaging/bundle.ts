@@ -1,0 +1,65 @@
+import { resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+
+import { build, type Plugin } from 'rolldown'
+
+import { thirdPartyLicenses } from './third-party-licenses.ts'
+import { shellFile } from '../src/base/shell-file.ts'
+
+/** Puts the text of shell scripts in place of the calls that read them: src/ is not installed. */
+const shellFiles: Plugin = {
+  name: 'shell files',
+  transform: {
+    filter: { id: { include: /\.ts$/, exclude: /\/shell-file\.ts$/ }, code: 'shellFile(' },
+    handler: (code, id) => {
+      const put = code.replaceAll(/\bshellFile\(\s*import\.meta\.url,\s*'(.*?)',?\s*\)/g, (_, path: string) =>
+        JSON.stringify(shellFile(pathToFileURL(id).href, path)),
+      )
+      if (put.includes('shellFile(')) throw new Error(`${id}: shellFile takes import.meta.url and a path in quotes`)
+      return put
+    },
+  },
+}
+
+/**
+ * ssh2 looks for its compiled parts in a `try`, and works without them. A bundle without them runs on every architecture.
+ * Its agents for HTTP through SSH, which nothing uses here, would load Node's HTTP and TLS at each start.
+ */
+const withoutParts: Plugin = {
+  name: 'without parts of ssh2',
+  resolveId: { filter: { id: /^cpu-features$|\.node$|^\.\/http-agents\.js$/ }, handler: (id) => `\0absent:${id}` },
+  load: {
+    filter: { id: /^\0absent:/ },
+    handler: (id) => (id.endsWith('http-agents.js') ? 'module.exports = {}' : `throw new Error('not in the bundle')`),
+  },
+}
+
+/**
+ * By its API, as the command line prints a table of all chunks to whoever installs this.
+ * A command that loads hundreds of small modules spends half of its start on finding them. Entries share their chunks, so that what an
+ * inventory imports is what the program runs with. One level deep: from a chunk `../index.js` is the entry, as it is in src/.
+ */
+await build({
+  input: { main: 'src/cli/main.ts', index: 'src/index.ts' },
+  platform: 'node',
+  logLevel: 'warn',
+  plugins: [shellFiles, withoutParts, thirdPartyLicenses('licenses.txt')],
+  // ssh2 reads it when it is loaded
+  transform: { define: { __dirname: 'import.meta.dirname' } },
+  resolve: { alias: { 'etcd-deploy': resolve(import.meta.dirname, '../src/index.ts') } },
+  output: {
+    dir: process.argv[2] ?? 'dist/bundle',
+    format: 'esm',
+    cleanDir: true,
+    chunkFileNames: 'chunks/[name]-[hash].js',
+    // Finding and linking a file costs more than its size. So what most commands need is in one file, with all that it imports.
+    codeSplitting: {
+      groups: [
+        { name: 'start', test: /\/src\/base\/(errors|own-version)\.ts$/, priority: 4 },
+        { name: 'program', test: /\/src\/cli\/(program|unknown-command)\.ts$/, priority: 3 },
+        { name: 'common', test: /\/src\/(features\/cluster\/up\/command|index|inventory\/load)\.ts$/, priority: 2 },
+        { name: 'ssh', test: /\/src\/host\/connect\.ts$/, priority: 1 },
+      ],
+    },
+  },
+})

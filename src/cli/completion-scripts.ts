@@ -1,0 +1,58 @@
+import { loadInventory } from '../inventory/load.ts'
+
+export type Shell = 'bash' | 'zsh' | 'fish'
+
+/** Each script asks the program for the candidates, so that it never differs from the installed version. Without any, the shell completes files. */
+export const scripts: Record<Shell, string> = {
+  bash: `_etcd_deploy() {
+  local IFS=$'\\n'
+  COMPREPLY=($(etcd-deploy completion bash -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
+}
+complete -o default -F _etcd_deploy etcd-deploy
+`,
+  // The last line is for a file in $fpath, which zsh runs as the function itself.
+  zsh: `#compdef etcd-deploy
+_etcd_deploy() {
+  local -a found
+  found=("\${(@f)$(etcd-deploy completion zsh -- "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
+  if [[ -n "$found" ]]; then _describe etcd-deploy found; else _files; fi
+}
+if [[ "$funcstack[1]" == _etcd-deploy ]]; then _etcd_deploy; else compdef _etcd_deploy etcd-deploy; fi
+`,
+  fish: `function __etcd_deploy_complete
+  set -l words (commandline -opc)
+  set -e words[1]
+  set -l last (commandline -ct)
+  set -l found (etcd-deploy completion fish -- $words "$last" 2>/dev/null)
+  if set -q found[1]
+    printf '%s\\n' $found
+  else
+    __fish_complete_path "$last"
+  end
+end
+complete -c etcd-deploy -f -a '(__etcd_deploy_complete)'
+`,
+}
+
+/** Writes a candidate as the shell's script expects it. bash shows no descriptions. */
+export function candidateLine(shell: Shell, word: string, description = ''): string {
+  if (shell === 'bash' || description === '') return word
+  return shell === 'fish' ? `${word}\t${description}` : `${word.replaceAll(':', '\\:')}:${description}`
+}
+
+/** Returns the names of the nodes, or none if the inventory is missing or invalid: a shell has no place for its errors. */
+export async function nodeNames(inventory: string | undefined): Promise<string[]> {
+  try {
+    const { nodes } = await loadInventory(inventory, { connects: false })
+    return nodes.map(({ name }) => name)
+  } catch {
+    return []
+  }
+}
+
+/** Completes a list of nodes that are separated by commas. Each node is suggested once. */
+export function continueList(names: readonly string[], last: string): string[] {
+  const before = last.slice(0, last.lastIndexOf(',') + 1)
+  const named = before.split(',')
+  return names.filter((name) => !named.includes(name)).map((name) => before + name)
+}

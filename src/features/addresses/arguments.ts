@@ -1,0 +1,123 @@
+import { readFileSync, statSync } from 'node:fs'
+
+import { DeployError, usageError } from '../../base/errors.ts'
+import { addressProblem, canonicalAddress } from '../../inventory/address.ts'
+import type { Cluster, Endpoints, Node, NodeName } from '../../inventory/model.ts'
+import { addressesOf, endpoints, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
+import { nodeNamed } from '../../session/inventory/find-node.ts'
+import { decodeText } from '../../base/text-file.ts'
+
+export interface AddressArguments {
+  node?: string | undefined
+  address?: string | undefined
+  map?: string
+  peer?: string
+  client?: string
+  peerPort?: number
+  clientPort?: number
+}
+
+/** Returns all endpoints that may be a node's current ones, for example those of the inventory and those of the settings on its host. */
+export type KnownEndpoints = (node: Node) => readonly Endpoints[]
+
+/** Returns no wishes if the command line names no change, but only resumes one. */
+export function wishesOf(asked: AddressArguments, cluster: Cluster, knownEndpoints: KnownEndpoints): Wish[] {
+  if (asked.map !== undefined) {
+    if (asked.node !== undefined) throw usageError('--map already selects the members: omit the name')
+    return mappedWishes(asked.map, cluster, knownEndpoints)
+  }
+  const { node, address, peer, client, peerPort, clientPort } = asked
+  if (node === undefined) {
+    if ([peer, client, peerPort, clientPort].some((each) => each !== undefined))
+      throw usageError('name the member: etcd-deploy change-ip NODE …')
+    return []
+  }
+  const { name } = nodeNamed(cluster, node)
+  const wish = {
+    node: name,
+    ...given('address', address),
+    ...given('peer', peer),
+    ...given('client', client),
+    ...(peerPort === undefined ? {} : { peerPort }),
+    ...(clientPort === undefined ? {} : { clientPort }),
+  }
+  if (Object.keys(wish).length === 1)
+    throw usageError(
+      `name the new address or port of ${name}: etcd-deploy change-ip ${name} ADDRESS, or --peer, --client, --peer-port, --client-port`,
+    )
+  return [wish]
+}
+
+/** Computes the moves. Omits members that already have the wanted endpoints. */
+export function movesOf(cluster: Cluster, wishes: readonly Wish[], from: (node: Node) => Endpoints): Move[] {
+  return wishes
+    .map((wish) => {
+      const before = endpoints(from(nodeNamed(cluster, wish.node)))
+      return { node: wish.node, from: before, to: wished(before, wish) }
+    })
+    .filter((move) => !sameEndpoints(move.from, move.to))
+}
+
+function given<K extends string>(key: K, address: string | undefined): Partial<Record<K, string>> {
+  return address === undefined ? {} : ({ [key]: checked(address) } as Record<K, string>)
+}
+
+function checked(address: string): string {
+  const problem = addressProblem(address)
+  if (problem !== undefined) throw usageError(problem)
+  return canonicalAddress(address)
+}
+
+/** `text` is `OLD=NEW,OLD=NEW`, or the path of a file with one pair in each line, where `#` begins a comment. */
+function mappedWishes(text: string, cluster: Cluster, knownEndpoints: KnownEndpoints): Wish[] {
+  const wishes = new Map<NodeName, Map<string, string>>()
+  for (const [before, after] of pairs(text)) {
+    const old = canonicalAddress(before)
+    const nodes = cluster.nodes.filter(
+      (node) => node.name === before || knownEndpoints(node).some((place) => addressesOf(place).includes(old)),
+    )
+    // If the command is repeated after its end, members already have their new addresses.
+    const hasMoved = cluster.nodes.some((node) =>
+      knownEndpoints(node).some((place) => addressesOf(place).includes(canonicalAddress(after))),
+    )
+    if (nodes.length === 0 && hasMoved) continue
+    if (nodes.length === 0) {
+      const all = cluster.nodes.map(({ name, peer }) => `${peer.address} (${name})`).join(', ')
+      throw usageError(`--map: no member is at ${before}`, `the members' addresses are ${all}`)
+    }
+    for (const node of nodes) {
+      const replace = wishes.get(node.name) ?? new Map<string, string>()
+      const other = replace.get(node.name === before ? node.peer.address : old)
+      if (other !== undefined && other !== canonicalAddress(after))
+        throw usageError(`--map: ${before} has two new addresses, ${other} and ${after}`, 'list each old address once')
+      wishes.set(node.name, replace.set(node.name === before ? node.peer.address : old, checked(after)))
+    }
+  }
+  return [...wishes].map(([node, replace]) => ({ node, replace }))
+}
+
+function pairs(text: string): [string, string][] {
+  const lines = text.includes('=') && !isFile(text) ? text.split(',') : readMap(text).split(/[\r\n,]/)
+  const words = lines.map((line) => line.replace(/#.*/, '').trim()).filter((line) => line !== '')
+  // Without this, the command would resume an operation or apply other edits instead.
+  if (words.length === 0) throw usageError(`--map: ${text} contains no addresses`, 'write one OLD=NEW in each line')
+  return words.map((line) => {
+    const [before, after, ...rest] = line.split(/\s*=\s*|\s+/)
+    if (before === undefined || after === undefined || after === '' || rest.length > 0)
+      throw usageError(`--map: "${line}" is not OLD=NEW`)
+    return [before, after]
+  })
+}
+
+function readMap(path: string): string {
+  try {
+    return decodeText(readFileSync(path), path)
+  } catch (error) {
+    if (error instanceof DeployError) throw error
+    throw usageError(`--map: ${path} is neither OLD=NEW nor a file that can be read`, (error as Error).message)
+  }
+}
+
+function isFile(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isFile() === true
+}

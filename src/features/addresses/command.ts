@@ -1,0 +1,217 @@
+import { DeployError, refusedError, type ExitCode } from '../../base/errors.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import { operationNames } from '../../engine/operation-names.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { moving } from '../../desired/address-stages.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { endpoints, placeIn, sameEndpoints, type Move } from '../../inventory/move.ts'
+import { endpointsOn } from '../../observe/configured-endpoints.ts'
+import { areAllHealthy } from '../../observe/all-healthy.ts'
+import { seeHosts } from '../../observe/hosts.ts'
+import { hostsOf } from '../../observe/new-nodes.ts'
+import { hasQuorum } from '../../observe/members.ts'
+import { socketsProbe } from '../../observe/probe/host.ts'
+import { recoveryProbe } from '../../observe/probe/redirects.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import { isLoopbackHost } from '../../preflight/addresses/loopback.ts'
+import { checkMoves } from '../../preflight/addresses/new.ts'
+import { abortLine, recordPath } from '../../preflight/operation/unfinished.ts'
+import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
+import {
+  editMoves,
+  isTakenBack,
+  refuseUnsayable,
+  takeMovesBack,
+  turnedRound,
+} from '../../session/inventory/edit-addresses.ts'
+import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { namedInventory } from '../../session/options.ts'
+import { tellEndpoints } from '../../session/print-cluster.ts'
+import { movesRecorded, reachedAt } from '../../session/operation/recorded-places.ts'
+import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { withoutNewNodes } from '../../session/without-new-nodes.ts'
+import { movesOf, wishesOf, type AddressArguments } from './arguments.ts'
+import { checkKnownHosts } from '../../session/known-hosts-after-move.ts'
+import { checkRecovery, confirmRecovery } from './recovery-checks.ts'
+import { refuseEarlyFor, refuseUnissuable } from './preflight.ts'
+import { changeBackLine } from './recorded.ts'
+import { resumeMoves, wishesWhileMoving } from './resume.ts'
+
+export interface ChangeIpOptions extends OperationOptions, AddressArguments {}
+
+const operationName = operationNames.changeIp
+
+/** Changes addresses, ports or DNS names of members. Reads their current ones from the hosts and from etcd. */
+export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
+  const reachAlso = async (cluster: Cluster) => {
+    const recorded = await readOperation(recordPath(cluster))
+    const moves =
+      recorded?.name === operationName
+        ? movesRecorded(recorded)
+        : movesOf(
+            cluster,
+            wishesOf(options, cluster, (node) => [node]),
+            endpoints,
+          )
+    return reachedAt(cluster, moves)
+  }
+  const work = (session: Session): Promise<ExitCode> =>
+    runOperation(session, options, {
+      name: operationName,
+      cancellation: {
+        probes: [recoveryProbe],
+        // No member has moved yet, so only the inventory needs the old addresses again.
+        undo: (record) => takeMovesBack(session, movesRecorded(record)),
+      },
+      observe: () => seeHosts(session, [() => socketsProbe]),
+      // A CA rotation may be paused for months, and could not resume while members have lost their addresses.
+      suspend: suspendRotation,
+      decide: (found) => decide(session, options, found),
+    })
+  return withSession({ command: operationName, reachAlso }, options, work)
+}
+
+async function decide(session: Session, options: ChangeIpOptions, found: Found): Promise<Plan | undefined> {
+  const { cluster, emit } = session
+  const { seen, own, suspended } = found
+  if (own !== undefined) return planOf(session, options, found, await resumed(session, options, own))
+  const moves = askedMoves(options, cluster, seen)
+  if (moves.length > 0) {
+    const finish = `etcd-deploy change-ip${namedInventory(options)}`
+    return planOf(session, options, found, beginOperation({ name: operationName, args: { moves }, finish }, suspended))
+  }
+  const members = withoutNewNodes(session, seen)
+  await refuseEarlyFor(members, moves, hostsOf(members.cluster, seen))
+  refuse(session, checkQuorum(members.cluster, seen))
+  emit({
+    type: 'note',
+    message: 'nothing to change: every member already has its address, and no change-ip is unfinished',
+  })
+  return undefined
+}
+
+/** Resumes or reverses the recorded change. Without arguments, it refuses if the inventory has the old addresses: either may be meant. */
+async function resumed(
+  session: Session,
+  options: ChangeIpOptions,
+  recorded: OperationRecord,
+): Promise<OperationRecord> {
+  const { cluster } = session
+  const moves = movesRecorded(recorded)
+  const wishes = wishesWhileMoving(options, cluster, moves)
+  const isAsked = wishes.length > 0 || options.node !== undefined || options.map !== undefined
+  if (isAsked || !(await isTakenBack(session, moves))) return resumeMoves(recorded, wishes)
+  throw refusedError({
+    message: `change-ip is unfinished, but ${cluster.file} has the old addresses again`,
+    tried: 'compare the operation record with the inventory',
+    next: [
+      // One member is enough to say in which direction the others move too.
+      `to resume it: ${changeBackLine(moves.slice(0, 1).map(turnedRound))}`,
+      `to cancel it, if no member has moved yet: ${abortLine(recorded)}`,
+      ...(recorded.args['copy'] === undefined ? [`to move members back: ${changeBackLine(moves)}`] : []),
+    ],
+  })
+}
+
+/** Computes the moves from the arguments; without any, from the differences between the inventory and the hosts. */
+function askedMoves(options: ChangeIpOptions, cluster: Cluster, seen: ObservedState): Move[] {
+  const currentEndpoints = (node: Cluster['nodes'][number]) => {
+    const on = reached(seen, node.name)
+    return (on && endpointsOn(cluster, on)) ?? endpoints(node)
+  }
+  const wishes = wishesOf(options, cluster, (node) => [node, currentEndpoints(node)])
+  if (wishes.length > 0 || options.map !== undefined) {
+    const moves = movesOf(cluster, wishes, currentEndpoints)
+    // Settings on the hosts that were edited by hand already have the new address, but etcd still has the old one.
+    return moves.length > 0 || hasQuorum(cluster, seen) ? moves : movesOf(cluster, wishes, endpoints)
+  }
+  return cluster.nodes
+    .map((node) => ({ node: node.name, from: currentEndpoints(node), to: endpoints(node) }))
+    .filter(({ from, to }) => !sameEndpoints(from, to))
+}
+
+/** If the inventory and the settings were both edited by hand, they agree, but etcd still has the old addresses. */
+function checkQuorum(cluster: Cluster, seen: ObservedState): Problem[] {
+  if (hasQuorum(cluster, seen)) return []
+  return [
+    {
+      error: new DeployError({
+        message: 'all members are configured with the addresses of the inventory, but the cluster has no quorum',
+        tried: 'compare the inventory with the settings on the hosts',
+        next: [
+          'if members are only stopped: etcd-deploy start',
+          'if both were edited by hand: restore the old addresses in the inventory, then etcd-deploy change-ip --map OLD=NEW,…',
+        ],
+      }),
+    },
+  ]
+}
+
+function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found, record: OperationRecord): Plan {
+  const { cluster, emit } = session
+  const moves = movesRecorded(record)
+  const names = moves.map(({ node }) => node)
+  const members = withoutNewNodes(session, seen, names)
+  const moved = moving(members.cluster, moves)
+  const isNew = own === undefined
+  /** Whether the members lost their quorum with their old addresses. Then etcd accepts no new peer URLs. */
+  const recovers = isNew ? !hasQuorum(moved, seen) : record.args['copy'] !== undefined
+  const isRepair = !areAllHealthy(members.cluster, seen)
+  return {
+    record,
+    check: async () => {
+      if (own === record) return []
+      const impossible = checkMoves(cluster, moves, seen)
+      if (impossible.length > 0 || !isNew) return impossible
+      await refuseUnsayable(cluster, moves)
+      refuse(session, await checkKnownHosts(cluster, moves))
+      await refuseUnissuable(members, moves, seen)
+      if (recovers) return checkRecovery(members, moves)
+      await refuseEarlyFor(members, moves)
+      return []
+    },
+    needs: { leadsTo: moving(members.cluster, moves, 'nothing names the old'), backupSecrets: isNew && !isRepair },
+    ask: async () => {
+      if (!isNew) return undefined
+      if (recovers) return { copy: await confirmRecovery(session, moves) }
+      await confirmQuorumImpact({ ...members, cluster: moved }, options, { names, why: 'its address changes' }, seen)
+      if (options.node === undefined && options.map === undefined) await confirmUnnamed(session, moves)
+      return undefined
+    },
+    snapshot: recovers ? undefined : { of: members },
+    editInventory: async (keep) => {
+      const edited = await editMoves(session, moves, () => keep())
+      const message = `${cluster.file} does not have the new addresses yet`
+      return {
+        cluster: edited.cluster,
+        ...(edited.kind === 'computed' && { open: { message, next: 'edit it, then:' } }),
+      }
+    },
+    report: async (edited) => {
+      tellEndpoints(emit, moving(withoutNewNodes(edited, seen, names).cluster, moves))
+      noteCopies(session, moves)
+    },
+  }
+}
+
+/** Asks before an edited inventory alone moves members: it may be an old copy. */
+async function confirmUnnamed({ cluster, ask }: Session, moves: readonly Move[]): Promise<void> {
+  const changes = moves.map(({ node, from, to }) => `${node} from ${placeIn(from)} to ${placeIn(to)}`).join(', ')
+  if (await ask.confirm(`Move ${changes}, as in ${cluster.file}?`, '--yes')) return
+  throw notConfirmed()
+}
+
+/** While the old machine is off, a copy of it looks like the same host with a new address. */
+function noteCopies({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, moves: readonly Move[]): void {
+  const left = moves.flatMap(({ from: { peer }, to }) =>
+    peer.address === to.peer.address || isLoopbackHost(peer.address) ? [] : [peer.address],
+  )
+  if (left.length === 0) return
+  const disable = `systemctl disable --now ${cluster.service.name}`
+  emit({
+    type: 'note',
+    message: `if the new host is a copy of the old one (${left.join(', ')}), the old one must not start the member again; there, as root: ${disable}`,
+  })
+}

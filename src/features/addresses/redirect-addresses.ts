@@ -1,0 +1,83 @@
+import { isIPv6 } from 'node:net'
+
+import type { Cluster } from '../../inventory/model.ts'
+import { isHealthy } from '../../observe/members.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
+import { translationNames, translationsFor, type Translation } from '../../observe/network/redirect-rules.ts'
+import type { EtcdStep } from '../../desired/state.ts'
+import { changeEach } from '../../steps/host-change.ts'
+import { shellFile } from '../../base/shell-file.ts'
+
+/**
+ * Without quorum, etcd accepts no new peer URLs, so the members still connect to each other's old addresses. Each host redirects these
+ * connections until etcd has the new URLs. A reboot removes the redirects.
+ */
+export const redirectOldAddresses: EtcdStep = {
+  name: 'redirects of old addresses',
+  next: ({ cluster }, seen) =>
+    changeEach(seen, (on, host) => {
+      const wanted = translationsFor(cluster, host)
+      const tools = toolsFor(wanted, on)
+      if (wanted.length === 0 || tools === undefined) return undefined
+      const rules = wanted.map(({ from, to }) => {
+        const tool = isIPv6(from.address) ? tools.ipv6 : tools.ipv4
+        return [tool, from.address, from.port, to.address, to.port].join(' ')
+      })
+      if (rules.every((rule) => on.recovery?.rules.includes(rule))) return undefined
+      const redirects = wanted.map(({ from, to }) => `${from.address} to ${to.address}`).join(', ')
+      const chains = [...new Set(rules.map((rule) => rule.split(' ', 1).join()))]
+      return {
+        what: `redirect ${redirects}`,
+        why: "members still connect to each other's old addresses",
+        script: { text: addRules, args: [...namesOf(cluster), ...rules.flatMap((rule) => rule.split(' '))] },
+        timeoutMs: 60_000,
+        after: ({ recovery }) => ({ recovery: recovery && { ...recovery, rules, chains } }),
+      }
+    }),
+}
+
+/** Follows the update of the peer URLs in etcd. */
+export const removeRedirects: EtcdStep = {
+  name: 'removal of redirects',
+  next: ({ cluster }, seen) =>
+    changeEach(seen, (on) => {
+      if (on.recovery === undefined || on.recovery.chains.length === 0) return undefined
+      return {
+        what: 'remove the redirects of old addresses',
+        why: 'etcd has the new ones',
+        script: { text: removeRules, args: namesOf(cluster) },
+        timeoutMs: 60_000,
+        after: ({ recovery }) => ({ recovery: recovery && { ...recovery, rules: [], chains: [] } }),
+      }
+    }),
+}
+
+/** Lists the hosts that lack a tool for the redirects that they need. */
+export function cannotRedirect(cluster: Cluster, seen: ObservedState): string[] {
+  return reachedHosts(seen).flatMap(([host, on]) => {
+    const wanted = isHealthy(on) ? [] : translationsFor(cluster, host)
+    return wanted.length > 0 && toolsFor(wanted, on) === undefined ? [host] : []
+  })
+}
+
+function namesOf(cluster: Cluster): string[] {
+  const { chain, table, label } = translationNames(cluster)
+  return [chain, table, label]
+}
+
+interface Tools {
+  ipv4: string
+  ipv6: string
+}
+
+function toolsFor(wanted: readonly Translation[], { recovery }: ReachedHost): Tools | undefined {
+  const tools = recovery?.tools ?? []
+  const needed = new Set(wanted.map(({ from }) => (isIPv6(from.address) ? 'ip6tables' : 'iptables')))
+  if ([...needed].every((tool) => tools.includes(tool))) return { ipv4: 'iptables', ipv6: 'ip6tables' }
+  const other = ['nft', 'alias'].find((tool) => tools.includes(tool))
+  return other === undefined ? undefined : { ipv4: other, ipv6: other }
+}
+
+const removeRules = shellFile(import.meta.url, './remove-all-rules.sh')
+
+const addRules = shellFile(import.meta.url, './add-rules.sh')

@@ -1,0 +1,89 @@
+import { peerUrl } from '../../etcd/urls.ts'
+import type { Node } from '../../inventory/model.ts'
+import { isKnownAtNew, listensAtNew } from '../../desired/address-stages.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { isHealthy, memberOfNode, withPeerUrl, memberList } from '../../observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { DesiredState, EtcdStep, DesiredMember, EtcdChange } from '../../desired/state.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { envValues } from '../../etcd/env-file.ts'
+import { DeployError } from '../../base/errors.ts'
+import { restartStep, whereItDiffers } from '../../steps/rolling-restart.ts'
+
+/**
+ * Updates etcd's member list, through a healthy member, for members that no longer serve at their old address. `restartAtNewPeerUrl` does
+ * it for those that still do.
+ */
+export const updatePeerUrls: EtcdStep = {
+  name: 'peer URLs of moved members',
+  barrier: true,
+  next: (want, seen) => {
+    const { cluster } = want
+    const [healthy] = reachedHosts(seen).filter(([, on]) => isHealthy(on))
+    const node = cluster.nodes.find(({ name }) => name === healthy?.[0])
+    if (node === undefined) return []
+    const moved = cluster.nodes.filter((each) => hasLeftOldAddress(want, seen, each) && !isKnownAtNew(want, seen, each))
+    return moved.flatMap((each) => {
+      const member = memberOfNode(cluster, each.name, seen)
+      if (member === undefined) return []
+      const url = peerUrl(cluster, each)
+      return [
+        {
+          host: node.name,
+          what: `set the peer URL of ${each.name} to ${url}`,
+          why: `etcd has ${member.peerUrls.join(', ')}`,
+          script: { text: update, args: [member.id, url, ...memberAccess(cluster, node)] },
+          timeoutMs: 60_000,
+          predict: (before: ObservedState) => withPeerUrl(before, member.id, url),
+        },
+      ]
+    })
+  },
+}
+
+function hasLeftOldAddress(want: DesiredState, seen: ObservedState, { name, formerly }: Node): boolean {
+  const on = reached(seen, name)
+  if (formerly === undefined || on === undefined) return false
+  return !isHealthy(on) || listensAtNew(want, on.process?.environment, name)
+}
+
+const update = shellFile(import.meta.url, '../../observe/update-peer-url-of.sh')
+
+/**
+ * Changes the peer URLs of members, one at a time: the member itself updates etcd's member list, from which the others learn the new URL.
+ * Then it restarts and listens there.
+ */
+export const restartAtNewPeerUrl = restartStep({ name: 'peer URLs', ...whereItDiffers, alter: withUpdate })
+
+function withUpdate(
+  change: EtcdChange,
+  member: DesiredMember,
+  { cluster }: DesiredState,
+  seen: ObservedState,
+): EtcdChange {
+  const host = member.node.name
+  const url = envValues(textOf(member.env.content))['ETCD_INITIAL_ADVERTISE_PEER_URLS']
+  if (url === undefined) return change
+  const known = memberOfNode(cluster, host, seen)
+  if (known?.peerUrls.length === 1 && known.peerUrls[0] === url) return change
+  // If no member reports the list, the member on the host itself says which one it is.
+  const id = memberList(seen) === undefined ? reached(seen, host)?.etcd?.status?.memberId : known?.id
+  if (id === undefined)
+    throw new DeployError({
+      message: 'its member ID is unknown, so its peer URL cannot be changed',
+      host: change.host,
+      next: 'to see what is wrong with the member: etcd-deploy status',
+    })
+  const { script } = change
+  return {
+    ...change,
+    script: { ...script, text: updateOwnPeerUrl + script.text, args: [id, url, ...(script.args ?? [])] },
+    predict: (before) => withPeerUrl(change.predict(before), id, url),
+  }
+}
+
+const updateOwnPeerUrl = shellFile(import.meta.url, './update-own-peer-url.sh')
+
+function textOf(content: { kind: string; bytes?: Uint8Array }): string {
+  return content.bytes === undefined ? '' : Buffer.from(content.bytes).toString()
+}

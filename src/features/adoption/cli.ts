@@ -1,0 +1,54 @@
+import { InvalidArgumentError, type Command } from 'commander'
+
+import type { ExitCode } from '../../base/errors.ts'
+import type { AdoptOptions } from './command.ts'
+import { abortable, allowingDowntime, noSnapshot, withHostOptions } from '../../cli/command-options.ts'
+
+export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
+  abortable(
+    allowingDowntime(
+      withHostOptions(root.command('adopt'), [
+        'adopt 10.0.0.1',
+        'adopt 10.0.0.1 --user root --output prod.ts',
+        'adopt --convert -i prod.ts',
+        'adopt --revert node2',
+      ]),
+    ),
+  )
+    .description('take over a running etcd that another tool or a person has set up')
+    .argument('[addresses...]', 'a host where a member runs; the other members are found through it')
+    .option('--output <file>', 'inventory to create (default: inventory.ts)')
+    .option('--cluster <name>', 'name for the cluster')
+    .option('--nodes <list>', 'NAME=ADDRESS,…: the SSH addresses of members, if they differ from their peer URLs')
+    .option('--port <number>', 'client port of the cluster, if several run on the host', portOption)
+    .option(
+      '--binaries <source>',
+      'where etcd and etcdctl come from: a tarball, a directory, the URL of a mirror, installed:DIRECTORY, source or official (default)',
+    )
+    .option('--user <name>', 'SSH user (default: the same as ssh)')
+    .option('--key <file>', 'private key (default: the keys of your SSH agent and the default keys in ~/.ssh)')
+    .option(
+      '--sudo <how>',
+      'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH',
+    )
+    .option('--convert', 'run the members as units of etcd-deploy, one after the other, with the same data')
+    .option('--on <nodes>', 'with --convert: only these nodes (names, separated by commas)')
+    .option('--ca-cert <file>', 'with --convert: certificate of the CA, if its key is not on the hosts')
+    .option('--ca-key <file>', 'with --convert: private key of the CA')
+    .option(
+      '--allow-access-changes',
+      'with --convert or --revert: accept the listed changes of who may connect, or where',
+    )
+    .option('--no-snapshot', noSnapshot)
+    .option('--revert <nodes>', 'run these members again as before (names, separated by commas)')
+    .action(async (addresses: string[], options: AdoptOptions) =>
+      end(await (await import('./command.ts')).adopt(addresses, options)),
+    )
+}
+
+function portOption(text: string): number {
+  const port = Number(text)
+  if (!/^\d+$/.test(text) || port < 1 || port > 65_535)
+    throw new InvalidArgumentError('A port is a number from 1 to 65535.')
+  return port
+}

@@ -1,0 +1,132 @@
+import { randomBytes } from 'node:crypto'
+import { hostOf } from '../../../engine/observe.ts'
+import { DeployError, refusedError } from '../../../base/errors.ts'
+import { adminName } from '../../../desired/certificate-requests.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import { caKeyOf, clientCertificates, keyOf } from '../../../observe/found/access.ts'
+import { issuerOf, revocationsOf } from '../../../observe/found/admission.ts'
+import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { KeyPair } from '../../../pki/ca.ts'
+import { matchesKey, type Certificate } from '../../../pki/certificate.ts'
+import { readForeignKey } from '../../../pki/foreign-key.ts'
+import { keyPem } from '../../../pki/keys.ts'
+import { createAdoptedPki, createPki, type AdoptedPki } from '../../../pki/open.ts'
+import { Secret } from '../../../base/secret.ts'
+import { pkiPassphrase } from '../../../session/secrets.ts'
+import type { Session } from '../../../session/session.ts'
+
+export interface FoundCa {
+  certificate: Certificate
+  /** The host and path of its key. */
+  at: { name: NodeName; key: string } | undefined
+}
+
+/** The CA that has signed the certificates of the members. */
+export function foundCa(etcds: ReadonlyMap<NodeName, FoundEtcd>): FoundCa | undefined {
+  for (const [, etcd] of etcds) {
+    const certificate = issuerOf(etcd)
+    if (certificate === undefined) continue
+    const holder = [...etcds].flatMap(([name, each]) => {
+      const files = caKeyOf(each)
+      return files === undefined ? [] : [{ name, key: files.key }]
+    })[0]
+    return { certificate, at: holder }
+  }
+  return undefined
+}
+
+/**
+ * Creates `pki/` with the certificates and keys that the members use now, so that a conversion changes none of them. Without TLS, it only records
+ * the cluster. `given`: the CA with its key, if the user has it.
+ */
+export async function importCertificates(
+  session: Session,
+  etcds: ReadonlyMap<NodeName, FoundEtcd>,
+  { clusterId, given }: { clusterId: string; given: KeyPair | undefined },
+): Promise<void> {
+  const { cluster } = session
+  const formed = { clusterId, token: randomBytes(16).toString('hex'), formedAt: new Date().toISOString() }
+  const found = foundCa(etcds)
+  if (cluster.tls.mode === 'off' || found === undefined) {
+    const store = await createPki(cluster.pki.dir, cluster.name, cluster.tls, new Date(), pkiPassphrase(session))
+    await store.rememberFormed({ ...formed, formedAt: new Date() })
+    return
+  }
+  const { certificate, at } = found
+  const key = given?.key ?? (at && (await readKeys(session, at.name, [at.key]))[0])
+  if (key !== undefined && !matchesKey(certificate, key))
+    throw refusedError({ message: `the key does not belong to "${certificate.subject}", the CA of the members` })
+  const leaves = (await Promise.all([...etcds].map(([name, etcd]) => leavesOf(session, name, etcd)))).flat()
+  const admin = key === undefined ? await clientLeaf(session, etcds) : []
+  const pki: AdoptedPki = {
+    ca: { certificate, key },
+    leaves: [...leaves, ...admin],
+    formed,
+    revoked: revocationsOf(etcds.values()),
+  }
+  await createAdoptedPki(cluster.pki.dir, cluster.name, cluster.tls, pki, pkiPassphrase(session))
+}
+
+async function leavesOf(session: Session, name: NodeName, etcd: FoundEtcd): Promise<AdoptedPki['leaves']> {
+  const kinds = [
+    { kind: 'server', flag: 'cert-file' },
+    { kind: 'peer', flag: 'peer-cert-file' },
+  ] as const
+  const files = kinds.flatMap(({ kind, flag }) => {
+    // The only member of a cluster may have no certificate for peers.
+    const file = certificateAt(etcd, fileOf(etcd, flag)) ?? certificateAt(etcd, fileOf(etcd, 'cert-file'))
+    return file === undefined ? [] : [{ kind, file }]
+  })
+  const pairs = await Promise.all(files.map(({ file }) => pairOf(session, name, etcd, file)))
+  return files.map(({ kind }, index) => ({ name, kind, ...(pairs[index] as KeyPair) }))
+}
+
+/** Without the key of the CA, etcdctl on the hosts needs a client certificate that exists. */
+async function clientLeaf(session: Session, etcds: ReadonlyMap<NodeName, FoundEtcd>): Promise<AdoptedPki['leaves']> {
+  for (const [name, etcd] of etcds) {
+    const [client] = clientCertificates(etcd, new Date())
+    if (client !== undefined)
+      return [{ name: adminName, kind: 'client', ...(await pairOf(session, name, etcd, client.cert)) }]
+  }
+  throw refusedError({
+    message: 'no client certificate was found on the hosts, and without the key of the CA none can be issued',
+    next: 'if you have the key of the CA: etcd-deploy adopt --convert --ca-cert FILE --ca-key FILE',
+  })
+}
+
+async function pairOf(
+  session: Session,
+  name: NodeName,
+  etcd: FoundEtcd,
+  { path, chain }: CertificateFile,
+): Promise<KeyPair> {
+  const [certificate] = chain
+  const file = keyOf(etcd, path)
+  if (certificate === undefined || file === undefined)
+    throw new DeployError({ host: name, message: `the private key of ${path} was not found` })
+  const [key] = await readKeys(session, name, [file])
+  if (key === undefined || !matchesKey(certificate, key))
+    throw new DeployError({ host: name, message: `${file} is not the private key of ${path}` })
+  return { certificate, key }
+}
+
+/** Keys cross the network only inside SSH, and are never printed. */
+async function readKeys({ connections, signal }: Session, name: NodeName, paths: readonly string[]): Promise<Secret[]> {
+  const options = { what: 'read the keys of the member', signal, timeoutMs: 30_000 }
+  const script = { text: 'for path do base64 -w 0 "$path"; echo; done', args: paths }
+  const { blocks, stderr } = await hostOf(connections, name).run([script], options)
+  if (blocks[0]?.code !== 0)
+    throw new DeployError({ host: name, message: 'a private key could not be read', answered: stderr })
+  const texts = blocks[0].stdout.trimEnd().split('\n')
+  return Promise.all(
+    texts.map(async (text, index) => {
+      const file = paths[index] ?? ''
+      const encrypted = (): Promise<Secret> =>
+        Promise.reject(
+          refusedError({ host: name, message: `${file} is encrypted, and etcd-deploy does not know its passphrase` }),
+        )
+      const pem = new Secret(Buffer.from(text, 'base64').toString('latin1'))
+      return keyPem(await readForeignKey(pem, { file, passphrase: encrypted }))
+    }),
+  )
+}

@@ -1,0 +1,151 @@
+import { resolve } from 'node:path'
+import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
+import type { RunEvent } from '../../engine/events.ts'
+import { examineInventory, refusal } from '../../inventory/resolve.ts'
+import { nameProblem } from '../../inventory/names.ts'
+import { answersOf, type InitOptions } from '../../session/inventory/answers.ts'
+import { checkPlace, createInventory } from '../../session/inventory/create.ts'
+import { onInterrupt } from '../../session/interrupt.ts'
+import { givenFlags } from '../../session/options.ts'
+import { toExitCode } from '../../session/print-error.ts'
+import { secretReader } from '../../session/secrets.ts'
+import { createAsk } from '../../ui/ask.ts'
+import { cleanLine } from '../../ui/text.ts'
+import { binariesOf, withBinaries } from './binaries-option.ts'
+import { compareSurvey } from './differences.ts'
+import { hostNotes } from './host-obstacles.ts'
+import { needLines, needsOf } from './needs.ts'
+import { inventoryOf, inventoryText } from './inventory-of.ts'
+import { obstaclesTo } from './obstacles.ts'
+import { adoptJson, reportLines } from './report.ts'
+import { surveyCluster, type Survey } from './survey.ts'
+import { validInventory } from './valid-inventory.ts'
+
+export interface LookOptions extends Pick<
+  InitOptions,
+  'cluster' | 'user' | 'key' | 'sudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
+> {
+  output?: string
+  /** `NAME=ADDRESS,…`: the SSH addresses of members. */
+  nodes?: string
+  port?: number
+  binaries?: string
+}
+
+/** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
+export function look(addresses: readonly string[], options: LookOptions): Promise<ExitCode> {
+  return toExitCode(options, async () => {
+    const file = resolve(options.output ?? 'inventory.ts')
+    await checkPlace(file)
+    const interruption = new AbortController()
+    const stopListening = onInterrupt(interruption)
+    const { signal } = interruption
+    const ask = createAsk({ given: givenFlags(options), signal, aside: (work) => work() })
+    const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${cleanLine(line)}\n`)
+    const ssh = await sshOf(addresses, options, file)
+    const binaries = await binariesOf(options.binaries, file)
+    const survey = await surveyCluster(addresses, {
+      command: 'adopt',
+      options,
+      emit: (event: RunEvent) => {
+        if (event.type === 'warning') print(`! ${event.host === undefined ? '' : `${event.host}: `}${event.message}`)
+        else if (event.type === 'command' && options.verbose === true)
+          print(`${event.host}: ${event.what}, ${event.durationMs} ms`)
+      },
+      ask,
+      reveal: secretReader(ask),
+      signal,
+      file,
+      ssh,
+      binaries,
+      places: placesOf(options.nodes),
+      port: options.port,
+    })
+    const found = withBinaries(inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh }), binaries)
+    const { raw, examined } = validInventory(found, file)
+    if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
+    await createInventory(
+      file,
+      inventoryText(raw, `Written by etcd-deploy adopt from the running cluster ${survey.clusterId}.`),
+      examined.cluster,
+    )
+    stopListening()
+    const needs = needsOf(survey, new Date())
+    const { differences, obstacles } = compareSurvey(examined.cluster, survey)
+    const json = { ...adoptJson(survey, [...obstaclesTo(survey, new Date()), ...obstacles], file, differences), needs }
+    const notes = hostNotes(new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : []))))
+    if (options.json === true) process.stdout.write(`${JSON.stringify(json)}\n`)
+    else
+      for (const line of [
+        ...reportLines(survey, json),
+        ...needLines(needs),
+        ...notes,
+        ...nextLines(options, json.obstacles.length),
+      ])
+        print(line)
+    return exitCode.done
+  })
+}
+
+function nextLines({ output }: LookOptions, obstacles: number): string[] {
+  const named = output === undefined ? '' : ` -i ${output}`
+  const convert = `etcd-deploy adopt --convert${named}`
+  return [
+    `✔ ${output ?? 'inventory.ts'}: written; nothing was changed on the hosts`,
+    `next: etcd-deploy status${named}, then ${obstacles === 0 ? convert : `remove the obstacles above, then ${convert}`}`,
+  ]
+}
+
+/** The SSH settings from the flags that `init` has too. */
+async function sshOf(addresses: readonly string[], options: LookOptions, file: string): Promise<unknown> {
+  const { user, key, sudo } = options
+  const [, login, host] = /^(.+)@(.+)$/m.exec(addresses.join('\n')) ?? []
+  if (login !== undefined)
+    throw usageError(`${login}@${host} is not an address`, `name the user separately: ${host} --user ${login}`)
+  const given = {
+    ...(user !== undefined && { user }),
+    ...(key !== undefined && { key }),
+    ...(sudo !== undefined && { sudo }),
+  }
+  const raw = await answersOf(
+    { ...given, cluster: 'found', etcd: '3.6.16', nodes: addresses.join(' '), tls: 'mutual' },
+    {
+      file,
+      ask: undefined,
+      problemsOf: (some) => {
+        const found = examineInventory(some, { file, connects: true })
+        return found.kind === 'wrong' ? found.problems : []
+      },
+      print: () => {},
+    },
+  )
+  return raw['ssh']
+}
+
+function placesOf(text = ''): ReadonlyMap<string, string> {
+  return new Map(
+    text.split(/[\s,]+/).flatMap((word): [string, string][] => {
+      if (word === '') return []
+      const [, name, address] = /^([^=]+)=(.+)$/.exec(word) ?? []
+      if (name === undefined || address === undefined)
+        throw usageError(`--nodes: ${JSON.stringify(word)} is not NAME=ADDRESS`)
+      return [[name, address]]
+    }),
+  )
+}
+
+/** A short name that tells what uses the cluster. It appears in the names of the unit and its account. */
+function nameFor({ members }: Survey): string {
+  const [first] = members.flatMap(({ etcd }) => etcd ?? [])
+  const token = first?.settings['initial-cluster-token'] ?? ''
+  const isKubernetes =
+    first?.starter.kind === 'manifest' || /k8s|kube/.test(`${token} ${first?.settings['cert-file'] ?? ''}`)
+  if (isKubernetes) return 'kubernetes'
+  // The token of etcd's documentation names nothing, nor does a random one such as etcdadm's.
+  return token !== '' &&
+    !/^etcd-cluster|^[\da-f]{8,}$/.test(token) &&
+    token.length <= 20 &&
+    nameProblem(token) === undefined
+    ? token
+    : 'main'
+}

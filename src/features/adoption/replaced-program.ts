@@ -1,0 +1,28 @@
+import { hostOf } from '../../engine/observe.ts'
+import { refusedError, type DeployError } from '../../base/errors.ts'
+import type { NodeName } from '../../inventory/model.ts'
+import type { Session } from '../../session/session.ts'
+import type { Adopted } from './adopted.ts'
+
+/** A later run of the previous tool may have installed another release, which would then open the data. */
+export async function replacedProgram(
+  { connections, signal }: Session,
+  host: NodeName,
+  adopted: Adopted | undefined,
+): Promise<DeployError[]> {
+  if (adopted?.executable === undefined) return []
+  const { executable, version } = adopted
+  const script = { text: '[ -x "$1" ] || { echo missing; exit; }; timeout 10 "$1" --version', args: [executable] }
+  const options = { what: 'read the release of the previous etcd', signal, timeoutMs: 30_000 }
+  const output = (await hostOf(connections, host).run([script], options)).blocks[0]?.stdout ?? ''
+  // Before 3.5, etcd tells no version on arm64 without a variable of its unit.
+  const found = /^(?:etcd Version: (\S+)|missing)$/m.exec(output)
+  if (found === null || found[1] === version) return []
+  return [
+    refusedError({
+      host,
+      message: `its previous program ${executable} is ${found[1] === undefined ? 'missing' : `etcd ${found[1]} now`}, and the member runs ${version}`,
+      next: `install etcd ${version} at this path on ${host}, then run the same command again`,
+    }),
+  ]
+}

@@ -1,0 +1,33 @@
+import { refusedError } from '../../base/errors.ts'
+import type { FoundMembers } from './found/during-adoption.ts'
+import { namedInventory, type CommonOptions } from '../../session/options.ts'
+import { askForConsent, type ConsentOptions } from './consent.ts'
+import { accessOption, compareMembers, futurePki } from './differences.ts'
+import { pairsOf } from './found-members.ts'
+import { tlsObstacles } from './tls-obstacles.ts'
+import { unknownIssuer } from './unkept.ts'
+
+/** A member that is replaced before the conversion runs as the inventory says. So it must not admit other clients than the running ones do. */
+export async function confirmReplacement(
+  { session, etcds, seen, store }: FoundMembers,
+  name: string,
+  options: ConsentOptions & CommonOptions & { with?: string },
+): Promise<void> {
+  const { cluster, emit } = session
+  const pairs = pairsOf(cluster, etcds, seen)
+  for (const { node, member } of pairs) {
+    const [obstacle] = [...tlsObstacles(member.etcd, false), ...unknownIssuer(member, cluster)]
+    if (obstacle === undefined) continue
+    throw refusedError({
+      host: node.name,
+      message: `${obstacle.message}, so etcd-deploy cannot set ${name} up like it`,
+      next: [`rebuild ${name} with the previous tool, or remove it: etcd-deploy member remove ${name}`, obstacle.next],
+    })
+  }
+  const { differences } = compareMembers(cluster, pairs, futurePki(cluster, [...etcds.values()], { store }))
+  if (!differences.some(({ access }) => access !== undefined)) return
+  emit({ type: 'note', message: `${name} will run as the other members would after their conversion` })
+  const moved = options.with === undefined ? '' : ` --with ${options.with}`
+  const command = `etcd-deploy member replace ${name}${moved}${namedInventory(options)} ${accessOption}`
+  await askForConsent(session, differences, options, command)
+}

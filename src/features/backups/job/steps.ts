@@ -1,0 +1,91 @@
+import { differing, putFiles, type FileWant } from '../../../desired/file.ts'
+import type { EtcdStep } from '../../../desired/state.ts'
+import { backupFilesOf, enabledBy, layoutOf } from '../../../etcd/layout.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { reachedHosts, withHost, type FileSeen, type ReachedHost } from '../../../observe/state.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { hostChange, without, type HostChange } from '../../../steps/host-change.ts'
+
+/** Installs the timers that save and test backups, and removes those that the inventory no longer has. */
+export const backups: EtcdStep = {
+  name: 'backups',
+  next: (want, seen) =>
+    reachedHosts(seen).flatMap(([host, on]) => {
+      const wanted: FileWant[] = want.members.get(host)?.backup ?? []
+      const gone = removal(want.cluster, on, wanted)
+      if (gone !== undefined) return [hostChange(host, gone)]
+      const disabled = wanted.filter(({ path }) => path.endsWith('.timer') && !on.files.has(enabledBy(path)))
+      const wrong = [...new Set([...differing(on, wanted), ...disabled])]
+      if (wrong.length === 0) return []
+      const at = layoutOf(want.cluster)
+      const change = putFiles(seen, host, 'install the timers for backups', wrong)
+      const timers = wanted.flatMap(({ path }) => (path.endsWith('.timer') ? [path] : []))
+      const { directory = '', secrets = {} } = want.cluster.backup ?? {}
+      const units = timers.map(unitOf).join(' ')
+      const args = [units, Object.keys(secrets).join(' '), at.backupDir, directory, at.backupSecrets]
+      return [
+        {
+          ...change,
+          why: change.why === '' ? `${disabled.map(({ path }) => unitOf(path)).join(', ')} disabled` : change.why,
+          script: { ...change.script, text: install, args },
+          predict: (before) =>
+            withHost(change.predict(before), host, ({ files }) => ({
+              files: new Map([...files, ...timers.map((path) => [enabledBy(path), link] as const)]),
+            })),
+        },
+      ]
+    }),
+}
+
+const link: FileSeen = { type: 'link', mode: 0o777, owner: 'root', group: 'root', size: 0, modifiedS: 0 }
+
+const install = shellFile(import.meta.url, './install-timers.sh')
+
+/** Ends the backups of a host. The saved ones stay. */
+export const removeBackupTimer: EtcdStep = {
+  name: 'timers for backups',
+  next: ({ cluster, keepsSecrets }, seen) =>
+    reachedHosts(seen).flatMap(([host, on]) => {
+      const change = removal(cluster, on, [], keepsSecrets)
+      return change === undefined ? [] : [hostChange(host, change)]
+    }),
+}
+
+function removal(
+  cluster: Cluster,
+  on: ReachedHost,
+  wanted: readonly FileWant[],
+  keepsSecrets = false,
+): HostChange | undefined {
+  const at = layoutOf(cluster)
+  const secrets = Object.keys(cluster.backup?.secrets ?? {}).map((name) => `${at.backupSecrets}/${name}`)
+  const folders = keepsSecrets && secrets.length > 0 ? at.backupCache : `${at.backupDir} ${at.backupCache}`
+  // After an interrupted restore, only the secrets are left.
+  const files = [...backupFilesOf(at), ...(wanted.length === 0 && !keepsSecrets ? secrets : [])]
+  const surplus = files.filter((path) => on.files.has(path) && !wanted.some((want) => want.path === path))
+  if (surplus.length === 0) return undefined
+  const timers = surplus.flatMap((path) => (path.endsWith('.timer') ? [unitOf(path)] : []))
+  // The inventory may no longer have the directory.
+  const settings = on.files.get(at.backupSettings)?.text ?? ''
+  const [, directory = cluster.backup?.directory ?? ''] = /^directory='(.*)'$/m.exec(settings) ?? []
+  const metrics = wanted.length === 0 ? (/^metrics='(.*\.prom)'$/m.exec(settings)?.slice(1) ?? []) : []
+  return {
+    what:
+      wanted.length === 0
+        ? `remove the timers for backups, and keep those in ${directory}`
+        : 'remove the timer for tests of backups',
+    why: 'they are no longer wanted',
+    script: {
+      text: remove,
+      args: [timers.join(' '), wanted.length === 0 ? folders : '', ...metrics, ...surplus],
+    },
+    timeoutMs: 60_000,
+    after: (now) => ({ files: without(now, surplus) }),
+  }
+}
+
+const remove = shellFile(import.meta.url, './remove-timers.sh')
+
+function unitOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1)
+}

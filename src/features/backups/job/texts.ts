@@ -1,0 +1,201 @@
+import type { Cluster, HostCluster, Node } from '../../../inventory/model.ts'
+import { copyPaths } from '../../../inventory/backup-rules.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { managedHeader } from '../../../etcd/unit.ts'
+import { outsideClientUrls, localClientUrl } from '../../../etcd/urls.ts'
+
+/** The script of the job, the same on all hosts. */
+export function backupJob(cluster: Cluster): string {
+  return `#!/bin/sh\n${managedHeader(cluster)}\n${job}`
+}
+
+const job = shellFile(import.meta.url, './job.sh')
+
+/** The script that tests whether a backup can be restored. */
+export function restoreTest(cluster: Cluster): string {
+  return `#!/bin/sh\n${managedHeader(cluster)}\n${test}`
+}
+
+const test = shellFile(import.meta.url, './test.sh')
+
+/** The last backup before a large drop of keys stays for so many days. */
+export const holdDays = 14
+
+/** What the script needs to know about this host and the inventory. It is a shell file, in which every text is quoted. */
+export function backupSettings(cluster: HostCluster, node: Node): string {
+  const { backup, name, nodes } = cluster
+  if (backup === undefined) return ''
+  const at = layoutOf(cluster)
+  // Each host begins with the next member, so that no member serves all backups.
+  const place = nodes.findIndex((each) => each.name === node.name)
+  const others = [...nodes.slice(place + 1), ...nodes.slice(0, place)].flatMap((other) =>
+    outsideClientUrls(cluster, other)
+      .slice(0, 1)
+      .map((url) => `${other.name}=${url}`),
+  )
+  const { data, wal = '' } = cluster.paths
+  const values = {
+    cluster: name,
+    node: node.name,
+    directory: backup.directory,
+    metrics: `${backup.metricsDirectory}/${cluster.service.name}-backup.prom`,
+    data,
+    wal,
+    formed: at.formed,
+    own: localClientUrl(cluster, node),
+    others: others.join(' '),
+    keep_last: String(backup.keep.last),
+    keep_daily: String(backup.keep.daily),
+    keep_weekly: String(backup.keep.weekly),
+    hold_days: String(holdDays),
+    copy_paths: copyPaths(backup.copyWith ?? []).join(' '),
+    copies: backup.copyWith === undefined ? '' : 'yes',
+    // The script does not need them, but with this line the step notices that one was removed.
+    secrets: Object.keys(backup.secrets).join(' '),
+  }
+  const command = (backup.copyWith ?? ['false']).map((word) => filledIn(word, at.backupSecrets)).join(' ')
+  return `${managedHeader(cluster)}\n${programSettings(cluster)}${assignments(values)}copy_with() { quietly ${command}; }\n`
+}
+
+/** The programs and certificates on a host, for both scripts. */
+export function programSettings(cluster: Cluster): string {
+  const at = layoutOf(cluster)
+  const { mode } = cluster.tls
+  return assignments({
+    etcd: at.etcd,
+    etcdctl: at.etcdctl,
+    etcdutl: at.etcdutl,
+    ca: mode === 'off' ? '' : at.adminCa,
+    cert: mode === 'mutual' ? at.adminCert : '',
+    key: mode === 'mutual' ? at.adminKey : '',
+    server_cert: at.serverCert,
+    server_key: at.serverKey,
+    client_ca: at.clientCa,
+  })
+}
+
+/** Lines of a shell file that set variables. */
+export function assignments(values: Readonly<Record<string, string>>): string {
+  return Object.entries(values)
+    .map(([key, value]) => `${key}=${quoted(value)}\n`)
+    .join('')
+}
+
+/** One word of the command, with the places that the script knows only when it runs. */
+function filledIn(word: string, secrets: string): string {
+  const parts = word.split(/(\{file\}|\{name\}|\{secrets\})/).filter((part) => part !== '')
+  const places: Record<string, string> = { '{file}': '"$file"', '{name}': '"$name"', '{secrets}': quoted(secrets) }
+  return parts.length === 0 ? "''" : parts.map((part) => places[part] ?? quoted(part)).join('')
+}
+
+function quoted(text: string): string {
+  return `'${text.replaceAll("'", `'\\''`)}'`
+}
+
+export function backupService(cluster: HostCluster): string {
+  const at = layoutOf(cluster)
+  const { everyS = 0, copyWith } = cluster.backup ?? {}
+  const { data, wal } = cluster.paths
+  // `copyWith` may write to any mounted directory. Naming that here would stop the backups whenever its server hangs.
+  const protection =
+    copyWith === undefined
+      ? ['ProtectSystem=strict']
+      : ['ProtectSystem=full', ...[data, wal ?? [], at.stateDir].flat().map((path) => `ReadOnlyPaths=-${path}`)]
+  return serviceText(cluster, 'backup', [
+    `ExecStart=/bin/sh ${at.backupJob} ${at.backupSettings}`,
+    '# A copy that hangs must not prevent the next backups.',
+    `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS))}s`,
+    ...protection,
+    // A copy in a private /tmp would vanish with the run.
+    `PrivateTmp=${copyWith?.some((word) => /(?<![\w/.-])(\/var)?\/tmp(?![\w.-])/.test(word)) === true ? 'no' : 'yes'}`,
+  ])
+}
+
+export function testService(cluster: Cluster): string {
+  const at = layoutOf(cluster)
+  return serviceText(cluster, 'test of a backup', [
+    `ExecStart=/bin/sh ${at.backupTest} ${at.backupSettings} ''`,
+    'TimeoutStartSec=86400s',
+    '# The member needs the memory of the host more than this test.',
+    'MemoryMax=50%',
+    'OOMScoreAdjust=1000',
+    'PrivateTmp=yes',
+    'ProtectSystem=strict',
+  ])
+}
+
+/** The unit is not ordered after the member, whose start does not end without a quorum. */
+function serviceText(cluster: Cluster, what: string, own: readonly string[]): string {
+  const { backup, name, service } = cluster
+  return `${managedHeader(cluster)}
+[Unit]
+Description=${what} of etcd cluster ${name}
+After=network-online.target
+RequiresMountsFor=${backup?.directory ?? ''}
+
+[Service]
+Type=oneshot
+StartLimitInterval=0
+${own.join('\n')}
+UMask=0077
+# Programs of copyWith may need a home and a cache.
+CacheDirectory=${service.name}-backup
+CacheDirectoryMode=0700
+Environment=HOME=${layoutOf(cluster).backupCache}
+
+NoNewPrivileges=yes
+# Root without most of its rights can still read the keys of the member and write backups.
+CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_CHOWN CAP_FOWNER
+ReadWritePaths=${backup?.directory ?? ''}
+ReadWritePaths=-${backup?.metricsDirectory ?? ''}
+ProtectHome=yes
+PrivateDevices=yes
+ProtectKernelTunables=yes
+ProtectKernelModules=yes
+ProtectKernelLogs=yes
+ProtectControlGroups=yes
+ProtectClock=yes
+ProtectHostname=yes
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+LockPersonality=yes
+SystemCallArchitectures=native
+`
+}
+
+export function backupTimer(cluster: Cluster, node: Node): string {
+  return timerText(cluster, node, { what: 'backup', firstS: 60, everyS: cluster.backup?.everyS ?? 0 })
+}
+
+export function testTimer(cluster: Cluster, node: Node): string {
+  return timerText(cluster, node, { what: 'test of a backup', firstS: 3600, everyS: cluster.backup?.testS ?? 0 })
+}
+
+/**
+ * The hosts take turns, so that they do not all read a member at once. The first run comes soon, because the time begins again with each boot and
+ * each change of the settings. For the time until the next boot, see install-backup-timers.sh.
+ */
+function timerText(
+  cluster: Cluster,
+  node: Node,
+  { what, firstS, everyS }: { what: string; firstS: number; everyS: number },
+): string {
+  const { name, nodes } = cluster
+  const place = nodes.findIndex((each) => each.name === node.name)
+  const apartS = Math.min(600, Math.floor(everyS / nodes.length))
+  return `${managedHeader(cluster)}
+[Unit]
+Description=timer for the ${what} of etcd cluster ${name}
+
+[Timer]
+OnStartupSec=${firstS + place * apartS}s
+OnUnitActiveSec=${everyS}s
+AccuracySec=30s
+
+[Install]
+WantedBy=timers.target
+`
+}

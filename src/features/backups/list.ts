@@ -1,0 +1,71 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { withSession } from '../../session/session.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { table } from '../../ui/table.ts'
+import { bytesText } from '../../ui/units.ts'
+import { doubtsAbout } from './stored/choose-backup.ts'
+import { backupsOn, listingWarnings, readBackupHosts, type BackupJson } from './stored/read-backups.ts'
+import { unreachable } from '../../session/connect.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { cleanLine } from '../../ui/text.ts'
+
+/** The output of `backup list --json`. */
+export interface BackupsJson {
+  v: 1
+  type: 'backups'
+  /** The newest first. */
+  backups: BackupJson[]
+}
+
+export function backupList(options: CommonOptions): Promise<ExitCode> {
+  return withSession({ command: 'backup list', stdout: 'answer' }, options, async (session) => {
+    const hosts = await readBackupHosts(session)
+    const notListed = listingWarnings(hosts)
+    refuse(session, notListed)
+    for (const host of unreachable(session.connections))
+      session.emit({ type: 'warning', host, message: 'its backups are not listed, because it cannot be reached' })
+    const backups = backupsOn(hosts)
+    const json: BackupsJson = { v: 1, type: 'backups', backups }
+    session.answer(
+      `${options.json === true ? JSON.stringify(json) : await tableOf(backups, session.cluster.backup?.copyWith !== undefined)}\n`,
+    )
+    return notListed.length === 0 ? exitCode.done : exitCode.failed
+  })
+}
+
+async function tableOf(backups: readonly BackupJson[], areCopied: boolean): Promise<string> {
+  if (backups.length === 0) return 'there is no backup yet; to save one now: etcd-deploy backup now'
+  const titles = ['BACKUP', 'HOST', 'MEMBER', 'CLUSTER ID', 'REVISION', 'KEYS', 'SIZE', 'SAME AS', 'TESTED', 'COPIED']
+  const rows = backups.map((backup) => {
+    const { name, host, member, clusterId, revision, keys, sizeBytes, comparedWith, tested, copied } = backup
+    return [
+      remarksOn(backup).length === 0 ? name : `${name} !`,
+      host,
+      member,
+      clusterId,
+      String(revision),
+      keys === null ? '–' : String(keys),
+      bytesText(sizeBytes),
+      backup.suspect === null ? (comparedWith ?? '–') : 'suspect',
+      tested === null ? 'no' : tested.slice(0, 10),
+      copied === null ? (backup.copyFailed ? 'failed' : areCopied ? 'no' : '–') : 'yes',
+    ]
+  })
+  const remarks = backups.flatMap((backup) => remarksOn(backup).map((remark) => `! ${cleanLine(remark)}`))
+  const columns = titles.map((title) => ({ title }))
+  const width = process.stdout.isTTY ? { maxWidth: process.stdout.columns } : {}
+  const text = table(columns, rows, { colors: await colorsOf('stdout'), ...width })
+  return [text, ...(remarks.length === 0 ? [] : ['', ...remarks])].join('\n')
+}
+
+function remarksOn(backup: BackupJson): string[] {
+  const { name, keys, drop, isFutureDated } = backup
+  const until = drop?.keptUntil?.slice(0, 10)
+  const kept = until === undefined ? '' : `; it stays until ${until}`
+  return [
+    ...doubtsAbout(backup).map(({ error }) => error.message),
+    ...(isFutureDated ? [`${name} has a date in the future`] : []),
+    ...(drop === null ? [] : [`${name} is the last backup before a drop from ${keys} to ${drop.keys} keys${kept}`]),
+  ]
+}

@@ -1,0 +1,63 @@
+import { hostOf } from '../../engine/observe.ts'
+import { task } from '../../engine/task.ts'
+import { combineErrors, DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { neededBackup } from './stored/read-backups.ts'
+
+/** Runs the job of the timer now: on one host after the other, because each reads the whole database of a member. */
+export function backupNow(options: ChangeOptions): Promise<ExitCode> {
+  return withSession({ command: 'backup now' }, options, async (session) => {
+    neededBackup(session.cluster)
+    const errors: DeployError[] = []
+    for (const name of session.connections.keys()) {
+      if (session.on?.has(name) === false) continue
+      try {
+        await saveOn(session, name)
+      } catch (error) {
+        if (session.signal.aborted || !(error instanceof DeployError)) throw error
+        errors.push(error)
+      }
+    }
+    if (errors.length > 0) throw combineErrors(errors, `${errors.length} backups have failed`)
+    return exitCode.done
+  })
+}
+
+async function saveOn({ cluster, connections, signal, emit }: Session, name: string): Promise<void> {
+  const unit = `${cluster.service.name}-backup.service`
+  const what = `save a backup on ${name}`
+  await task(emit, { id: `backup-${name}`, what }, async () => {
+    const options = { what, signal, timeoutMs: 24 * 3_600_000 }
+    const { blocks } = await hostOf(connections, name).run([{ text: start, args: [unit] }], options)
+    const { code, stdout } = blocks[0] ?? { code: -1, stdout: '' }
+    const lines = stdout.trim()
+    if (code === 0) {
+      emit({
+        type: 'note',
+        message: `${name}: ${lines.split('\n').findLast((line) => line.startsWith('saved ')) ?? lines}`,
+      })
+      for (const line of lines.split('\n'))
+        if (remarkable.test(line)) emit({ type: 'warning', host: name, message: line })
+      return
+    }
+    throw new DeployError({
+      host: name,
+      message: code === notInstalled ? 'this host has no job for backups yet' : 'the backup has failed',
+      tried: `systemctl start ${unit}`,
+      answered: lines,
+      next:
+        code === notInstalled
+          ? 'install it: etcd-deploy up'
+          : `fix the cause above; more: journalctl -u ${unit} on ${name}`,
+    })
+  })
+}
+
+const notInstalled = 5
+
+/** Lines of a successful job that the user must see. */
+const remarkable = /^(the (data of|number of keys|keys could not)|no other member) |: the disk is too small/
+
+const start = shellFile(import.meta.url, './start-job.sh')

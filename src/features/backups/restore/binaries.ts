@@ -1,0 +1,26 @@
+import { bringBinaries, type Bring, type BroughtBinaries } from '../../../desired/fetch-binaries.ts'
+import { DeployError } from '../../../base/errors.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { hasVerifiedBinaries } from '../../../steps/binaries.ts'
+
+/** Gets the binaries to the controller. If their source fails, those on the hosts are enough, provided that every host has them. */
+export async function binariesForRestore(
+  context: Pick<Bring, 'cluster' | 'emit' | 'signal'>,
+  seen: ObservedState,
+): Promise<BroughtBinaries | 'not-at-hand'> {
+  const { cluster, emit, signal } = context
+  const hosts = reachedHosts(seen)
+  const architectures = new Set(hosts.flatMap(([, on]) => on.architecture ?? []))
+  try {
+    return await bringBinaries({ cluster, emit, signal, architectures, download: true })
+  } catch (error) {
+    const isEnough = hosts.every(([, on]) => hasVerifiedBinaries(cluster, on))
+    if (!(error instanceof DeployError) || signal.aborted || !isEnough) throw error
+    emit({
+      type: 'warning',
+      message: `the controller cannot get etcd ${cluster.version}, so the binaries on the hosts are used: ${error.message}`,
+      next: error.next,
+    })
+    return new Map()
+  }
+}

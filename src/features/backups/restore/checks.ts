@@ -1,0 +1,96 @@
+import { memberLeafName } from '../../../desired/certificate-names.ts'
+import { ClusterPki } from '../../../desired/cluster-pki.ts'
+import { observe } from '../../../engine/observe.ts'
+import { asWarnings, type Problem } from '../../../engine/problem.ts'
+import { DeployError } from '../../../base/errors.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { commandTimeout } from '../../../inventory/timeouts.ts'
+import { readHost } from '../../../observe/parse/host.ts'
+import { hostProbe, peersProbe } from '../../../observe/probe/host.ts'
+import { reachedHosts, withHost, type ObservedState } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { expiredCaProblems, validityProblems } from '../../../preflight/certificate-validity.ts'
+import { checkSnapshotFits, type SnapshotFacts } from '../../../preflight/data/snapshot.ts'
+import { memberFolders, without } from '../../../steps/host-change.ts'
+import { refuseUnwritable } from '../../../pki/writable.ts'
+import { clusterProblems } from '../../../session/cluster-problems.ts'
+import { pkiPassphrase, provePassphrase } from '../../../session/secrets.ts'
+import type { Session } from '../../../session/session.ts'
+import { hasBackupSecrets } from '../../../session/step-inputs.ts'
+import { binariesForRestore } from './binaries.ts'
+import { checkSpace } from './space.ts'
+
+/**
+ * Finds everything that would keep the hosts of the session from forming a new cluster with this snapshot, also while they still have the
+ * old one. Changes no host. In a `test`, only the file can fail, and the user is asked for no passphrase.
+ */
+export async function checkRestore(
+  session: Session,
+  snapshot: SnapshotFacts,
+  purpose: 'restore' | 'test' = 'restore',
+): Promise<Problem[]> {
+  const { cluster, emit, signal } = session
+  const seen = await seeWithPeers(session)
+  const pki = new ClusterPki({ cluster, emit, passphrase: pkiPassphrase(session), replacesRevoked: true })
+  const store = await pki.open()
+  const restores = { ...snapshot, sha256: '', isProven: true }
+  const facts = { cluster, store, isFormed: false, left: store?.left ?? [] }
+  const obstacles = [
+    ...clusterProblems({ cluster, emit, signal, may: 'form', restores }, facts, afterTheEnd(cluster, seen)),
+    ...(await checkSpace(session, seen, snapshot.sizeBytes)),
+    ...(await thrownBy(() => binariesForRestore(session, seen))),
+    ...expiredCaProblems(cluster, store, new Date()),
+    ...validityProblems(cluster, seen, store),
+    ...(await thrownBy(async () => {
+      const isSigning = (await pki.toBeMade(store, seen)).length > 0 || lacksCertificates(cluster, store)
+      if (isSigning && purpose === 'restore') await provePassphrase(session, store)
+    })),
+    ...(await thrownBy(async () => refuseUnwritable(store?.folder ?? cluster.pki.dir, 'the new cluster'))),
+  ]
+  // Only warns, while the user can still answer no and set the secret.
+  await hasBackupSecrets(session, true)
+  return [...checkSnapshotFits(cluster, snapshot), ...(purpose === 'test' ? asWarnings(obstacles) : obstacles)]
+}
+
+/** The hosts as the checks of a new cluster will find them. */
+function afterTheEnd(cluster: Cluster, seen: ObservedState): ObservedState {
+  return reachedHosts(seen).reduce((state, [host, on]) => {
+    const own = clusterOn(cluster, host)
+    return withHost(state, host, () => ({
+      formed: undefined,
+      operation: undefined,
+      logIds: undefined,
+      etcd: undefined,
+      files: without(on, memberFolders(own)),
+      dataEntries: on.dataEntries.filter((entry) => entry !== 'member'),
+      walEntries: on.walEntries.filter((entry) => entry !== 'member'),
+    }))
+  }, seen)
+}
+
+async function seeWithPeers({ cluster, connections, emit, signal }: Session): Promise<ObservedState> {
+  const probes = (host: string) =>
+    cluster.nodes
+      .filter(({ name }) => name === host)
+      .flatMap((node) => [hostProbe(cluster, node), peersProbe(cluster, node)])
+  const context = { connections, emit, signal, concurrency: cluster.concurrency, timeoutMs: commandTimeout(cluster) }
+  const readings = await observe({ ...context, probes }, [...connections.keys()])
+  return { hosts: new Map([...readings].map(([name, reading]) => [name, readHost(cluster, reading)])) }
+}
+
+/** A CA without its key reports no certificates as due, although a new host needs some. */
+function lacksCertificates(cluster: Cluster, store: PkiStore | undefined): boolean {
+  if (cluster.tls.mode === 'off') return false
+  return cluster.nodes.some(({ name }) => store?.leaf(memberLeafName(cluster, name), 'peer') === undefined)
+}
+
+async function thrownBy(work: () => Promise<unknown>): Promise<Problem[]> {
+  try {
+    await work()
+    return []
+  } catch (error) {
+    if (error instanceof DeployError) return [{ error }]
+    throw error
+  }
+}

@@ -1,0 +1,43 @@
+import { hostOf } from '../../../engine/observe.ts'
+import { BrokenDatabase } from '../../../etcd/bbolt-bytes.ts'
+import { readMeta } from '../../../etcd/bbolt-meta.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import type { SnapshotFacts } from '../../../preflight/data/snapshot.ts'
+import type { Session } from '../../../session/session.ts'
+import { databaseOf } from './copy-database.ts'
+
+/** Describes the largest database of these members, before they are stopped for a copy. */
+export async function largestDatabase(session: Session, hosts: readonly NodeName[]): Promise<SnapshotFacts> {
+  const sizes = await Promise.all(hosts.map((name) => sizesOn(session, name)))
+  return {
+    file: `the database of ${hosts.join(', ')}`,
+    sizeBytes: Math.max(0, ...sizes.map(({ sizeBytes }) => sizeBytes)),
+    totalSizeBytes: Math.max(0, ...sizes.map(({ totalSizeBytes }) => totalSizeBytes)),
+  }
+}
+
+/** The first pages of a database tell how much of the file it uses, also while its member is stopped. */
+async function sizesOn(
+  { cluster, connections, signal }: Session,
+  host: NodeName,
+): Promise<{ sizeBytes: number; totalSizeBytes: number }> {
+  const script = { text: readStart, args: [databaseOf(cluster, host)] }
+  const options = { what: 'read the size of the database', signal, timeoutMs: 30_000 }
+  const { blocks } = await hostOf(connections, host).run([script], options)
+  const [size = '', encoded = ''] = (blocks[0]?.stdout ?? '').split('\n')
+  const sizeBytes = Number(size)
+  const start = Buffer.alloc(startBytes)
+  start.write(encoded, 'base64')
+  try {
+    const { pages, pageSize } = readMeta((at, length) => start.subarray(at, at + length), sizeBytes)
+    return { sizeBytes, totalSizeBytes: pages * pageSize }
+  } catch (error) {
+    if (!(error instanceof BrokenDatabase)) throw error
+    // The comparison of the sources reports such a database, and never chooses it.
+    return { sizeBytes: 0, totalSizeBytes: 0 }
+  }
+}
+
+/** Both meta pages, also with the largest page size. */
+const startBytes = 65_536 + 512
+const readStart = `stat -c %s -- "$1"; head -c ${startBytes} -- "$1" | base64 -w 0`

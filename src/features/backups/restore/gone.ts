@@ -1,0 +1,146 @@
+import { hostOf } from '../../../engine/observe.ts'
+import { refusalOn, type Problem } from '../../../engine/problem.ts'
+import { HostSilent, refusedError, usageError } from '../../../base/errors.ts'
+import { quorumOf } from '../../../etcd/quorum.ts'
+import { clientUrls, peerUrl } from '../../../etcd/urls.ts'
+import type { Cluster, Node } from '../../../inventory/model.ts'
+import { nodeEntry } from '../../../inventory/source/node-entry.ts'
+import { askCluster } from '../../../observe/ask-cluster.ts'
+import { isHealthy, memberList } from '../../../observe/members.ts'
+import { hasPeerConnection } from '../../../observe/network/peer-connections.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { firstProblems } from '../../../preflight/first-problems.ts'
+import { unreachableProblems } from '../../../preflight/unreachable.ts'
+import { confirmedOr } from '../../../session/confirm.ts'
+import { seeEnded } from '../../../session/forget-ended.ts'
+import type { Session } from '../../../session/session.ts'
+import { isAmong, namesOf, survivorsOf } from './members.ts'
+import type { Situation } from './situation.ts'
+
+/** The hosts that the user has confirmed with `--gone`. */
+export function namedGone({ gone = '' }: { gone?: string }): string[] {
+  return gone
+    .split(',')
+    .map((name) => name.trim())
+    .filter((name) => name !== '')
+}
+
+/** Reasons not to continue without the hosts that cannot be read. `all`: the state of the whole inventory. */
+export function checkGone(
+  whole: Session,
+  all: ObservedState,
+  now: Situation,
+  named: readonly string[],
+): Promise<Problem[]> {
+  const nodes = whole.cluster.nodes.filter((node) => now.settled === undefined || isAmong(now.missing, node))
+  return firstProblems([
+    () => checkSilent({ ...whole.cluster, nodes }, all),
+    () => checkGoneNames(named, now.gone, now.session.cluster),
+    () => checkStillConnected(whole.cluster, all, now.settled === undefined ? now.gone : now.missing),
+    () => checkReallyGone(now),
+  ])
+}
+
+/** A host that refuses the login is alive, and may have the newest data. */
+export function checkSilent({ nodes }: Cluster, seen: ObservedState): Problem[] {
+  return nodes.flatMap((node) => {
+    const found = seen.hosts.get(node.name)
+    if (found?.kind !== 'unreachable' || found.error instanceof HostSilent) return []
+    const also = [`this host may be alive; if you know that its member is gone, delete ${node.name} from the inventory`]
+    return unreachableProblems(node, seen, { forming: true, also })
+  })
+}
+
+export function checkGoneNames(named: readonly string[], gone: readonly Node[], { nodes }: Cluster): Problem[] {
+  const names = namesOf(gone)
+  const next =
+    names.length === 0 ? 'no host is missing, so leave out --gone' : `the missing hosts are: ${names.join(',')}`
+  return named
+    .filter((name) => !names.includes(name))
+    .map((name) => {
+      const why = nodes.some((node) => node.name === name) ? 'this host answers' : 'the cluster has no such member'
+      return { error: usageError(`--gone ${name}: ${why}`, next) }
+    })
+}
+
+/** A cluster that serves shows which of its members live, also if neither the controller nor any client port reaches them. */
+export function checkStillConnected(cluster: Cluster, all: ObservedState, gone: readonly Node[]): Problem[] {
+  const hosts = reachedHosts(all).map(([, on]) => on)
+  if (gone.length === 0 || !hosts.some((on) => isHealthy(on))) return []
+  const voters = memberList(all)?.filter(({ isLearner }) => !isLearner).length ?? cluster.nodes.length
+  const left = hosts.filter((on) => on.process !== undefined && on.etcd?.status?.isLearner !== true).length
+  const isMinority = left < quorumOf(voters)
+  const alive = gone.filter((member) => isMinority || hasPeerConnection(all, [peerUrl(cluster, member)]))
+  if (alive.length === 0) return []
+  return refusalOn(namesOf(alive).join(', '), {
+    message: isMinority
+      ? `these members are not all gone: the cluster serves, although only ${left} of its ${voters} voters run on hosts that answer`
+      : 'this member is not gone: the other members are connected to it',
+    tried: 'read a key through the other members, and list their peer connections',
+    next: [
+      'repair the network to each host, or switch it off',
+      'if it has died just now, run the same command again in a minute',
+    ],
+  })
+}
+
+/** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
+async function checkReallyGone(now: Situation): Promise<Problem[]> {
+  const { session, seen, clusterId, hasEnded } = now
+  // A member that an earlier run has given up must not keep the new cluster from being completed.
+  const gone = now.settled === undefined ? now.gone : now.missing
+  const { cluster, connections, signal } = session
+  const node = cluster.nodes.find(({ name }) => survivorsOf(cluster, seen).includes(name))
+  const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
+  const [states, asked] = await Promise.all([
+    seeEnded(session, gone),
+    node && others.length > 0
+      ? askCluster(cluster, { node, host: hostOf(connections, node.name), others }, signal)
+      : undefined,
+  ])
+  return gone.flatMap((member) => {
+    const { name, peer } = member
+    if (states.get(member) === 'runs')
+      return refusalOn(name, {
+        message: `this member is not gone: its host ${peer.address} answers, and may have the newest data`,
+        next: `it belongs in nodes of the inventory: ${nodeEntry(name, member)}`,
+      })
+    const url = clientUrls(cluster, member).find((each) => {
+      const answered = asked?.others.get(each)?.status?.clusterId
+      return answered !== undefined && (hasEnded || answered === clusterId)
+    })
+    if (url === undefined) return []
+    return refusalOn(name, {
+      message: `this member is not gone: it answers clients at ${url}`,
+      tried: `ask it from ${asked?.through}`,
+      next: 'repair the network to this host, or switch the host off',
+    })
+  })
+}
+
+/** `--yes` does not answer this question: no program can know what happens beyond a broken network. */
+export async function confirmGone(
+  { session: { ask }, missing }: Situation,
+  named: readonly string[],
+  finish: string,
+): Promise<void> {
+  const unconfirmed = missing.filter(({ name }) => !named.includes(name))
+  if (unconfirmed.length === 0) return
+  const hosts = unconfirmed.map(({ name, peer }) => `${name} (${peer.address})`).join(', ')
+  const danger = `${hosts} cannot be reached, but may still serve clients beyond a broken network`
+  await confirmedOr(
+    ask,
+    {
+      question: `${danger}. Have you made sure that each is dead or switched off?`,
+      flag: `--gone ${namesOf(unconfirmed).join(',')}`,
+    },
+    refusedError({
+      message: danger,
+      next: [
+        'if they can be repaired, do that instead: then no write is lost',
+        'otherwise make sure that they are dead or switched off, for example in the console of your provider',
+        `then: ${finish}`,
+      ],
+    }),
+  )
+}

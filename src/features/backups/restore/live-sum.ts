@@ -1,0 +1,44 @@
+import { crc32 } from 'node:zlib'
+
+import type { StoredRevision } from '../../../etcd/snapshot-contents.ts'
+
+/** A checksum of the keys that exist and their values. Unlike etcd's hashes, it does not depend on how far a member has compacted. */
+export class LiveSum {
+  #sums: Map<string, number> | undefined = new Map()
+
+  add = ({ key, addedKeys, isDeletion, value }: StoredRevision): void => {
+    if (addedKeys === undefined || (this.#sums?.size ?? 0) > mostKeys) this.#sums = undefined
+    if (this.#sums === undefined) return
+    const name = key.toString('latin1')
+    let sum = 0
+    value((piece) => (sum = crc32(piece, sum)))
+    if (isDeletion) this.#sums.delete(name)
+    else this.#sums.set(name, sum)
+  }
+
+  /** The checksum of each key. Undefined if the keys do not fit into memory. */
+  get sums(): ReadonlyMap<string, number> | undefined {
+    return this.#sums
+  }
+
+  /** Undefined if the keys do not fit into memory. */
+  get sum(): number | undefined {
+    return this.#sums && [...this.#sums.values()].reduce((all, each) => (all + each) >>> 0, 0)
+  }
+}
+
+/** How the keys change if the data of `present` is replaced with that of `restored`. Undefined if the keys do not fit into memory. */
+export function keyChanges(
+  { sums: present }: LiveSum,
+  { sums: restored }: LiveSum,
+): { lost: number; reverted: number; returning: number } | undefined {
+  if (present === undefined || restored === undefined) return undefined
+  let [lost, reverted] = [0, 0]
+  for (const [key, sum] of present) {
+    if (!restored.has(key)) lost++
+    else if (restored.get(key) !== sum) reverted++
+  }
+  return { lost, reverted, returning: restored.size - (present.size - lost) }
+}
+
+const mostKeys = 2_000_000

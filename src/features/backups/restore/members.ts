@@ -1,0 +1,57 @@
+import { memberAt } from '../../../desired/recorded-members.ts'
+import { placeIn } from '../../../etcd/urls.ts'
+import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { memberList, memberNameOn } from '../../../observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { isSamePlace, type RecordedMember } from '../../../pki/state.ts'
+
+/** The nodes whose hosts answer and have the database of a member. */
+export function survivorsOf(cluster: Cluster, seen: ObservedState): NodeName[] {
+  return reachedHosts(seen).flatMap(([name, on]) =>
+    on.files.has(`${clusterOn(cluster, name).paths.data}/member/snap`) ? [name] : [],
+  )
+}
+
+/** The members of the old cluster: those in `pki/`, and those that only etcd knows, if it lists them without quorum. */
+export function oldMembers(
+  { nodes }: Cluster,
+  recorded: readonly RecordedMember[],
+  seen: ObservedState,
+): RecordedMember[] {
+  const [model] = nodes
+  const unrecorded = (memberList(seen) ?? []).flatMap(({ id, name, peerUrls }) => {
+    const place = placeIn(peerUrls[0] ?? '')
+    if (model === undefined || place === undefined) return []
+    const isKnown = recorded.some((member) => member.name === name || member.peer.address === place.address)
+    return isKnown ? [] : [memberAt(model, name || id, place.address)]
+  })
+  return [...recorded, ...unrecorded]
+}
+
+/**
+ * The hosts that may have a member of the old cluster, and were not read. Every unreachable node counts: an unfinished operation may have
+ * made it a member, without a record in `pki/`.
+ */
+export function missingMembers(
+  cluster: Cluster,
+  old: readonly RecordedMember[],
+  seen: ObservedState,
+): RecordedMember[] {
+  const hasMoved = ({ name }: Node): boolean => {
+    const on = reached(seen, name)
+    return on !== undefined && memberNameOn(cluster, on) === name
+  }
+  return [
+    ...cluster.nodes.filter(({ name }) => reached(seen, name) === undefined),
+    ...old.filter((member) => !isAmong(cluster.nodes, member) && !hasMoved(member)),
+  ]
+}
+
+export function isAmong(members: readonly Node[], node: Node): boolean {
+  return members.some((member) => isSamePlace(member, node))
+}
+
+export function namesOf(members: readonly Node[]): NodeName[] {
+  return [...new Set(members.map(({ name }) => name))].toSorted()
+}

@@ -1,0 +1,64 @@
+import { formsNewCluster, operationNames } from '../../../engine/operation-names.ts'
+import type { OperationRecord } from '../../../engine/operation.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { wrongHostProblems } from '../../../observe/identity.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
+import { notMounted, unmounted } from '../../../preflight/data/missing.ts'
+import { checkClusterId } from '../../../preflight/data/other-cluster.ts'
+import { firstProblems } from '../../../preflight/first-problems.ts'
+import { returnToInventory } from '../../../session/inventory/remove-nodes.ts'
+import type { Cancellation } from '../../../session/operation/abort.ts'
+import type { Session } from '../../../session/session.ts'
+import { restorationOf } from './recorded.ts'
+
+/** Reasons not to end the members on these hosts: they may belong to another cluster or node. */
+export function checkOldMembers(cluster: Cluster, seen: ObservedState, clusterId: string): Promise<Problem[]> {
+  return firstProblems([
+    () => checkData(cluster, seen, clusterId),
+    () => checkClusterId(seen, clusterId),
+    () => wrongHostProblems(cluster, seen),
+  ])
+}
+
+/**
+ * Other operations need not end, as the new cluster matches the inventory. Only a CA rotation continues afterwards, as its state is in
+ * `pki/`. A restore may have ended the old cluster already, and only its record knows the data.
+ */
+export function remainderOf(other: OperationRecord): OperationRecord | 'nothing' | 'in the way' {
+  if (formsNewCluster(other.name)) return 'in the way'
+  return [other, other.suspended].find((each) => each?.name === operationNames.rotateCa) ?? 'nothing'
+}
+
+/** Warns if the operation ends another one, which `remainderOf` has not suspended. */
+export function warnOfReplaced({ emit }: Session, { name, suspended, ...record }: OperationRecord): void {
+  const { replaced } = restorationOf({ name, ...record })
+  if (replaced === undefined || replaced.name === suspended?.name) return
+  emit({
+    type: 'warning',
+    message: `${name} also ends the unfinished ${replaced.name}: the new cluster matches the inventory`,
+  })
+}
+
+/** `--abort` returns to the old cluster. */
+export function keepingOldCluster(session: Session): Cancellation {
+  return {
+    replaced: (record) => restorationOf(record).replaced,
+    undo: async (record) => {
+      const { gone, edit } = restorationOf(record)
+      await returnToInventory(session, gone, edit)
+      session.emit({ type: 'note', message: 'to start stopped members with their old data: etcd-deploy up' })
+    },
+  }
+}
+
+/** The newest data may be on a disk that is only not mounted. */
+function checkData(cluster: Cluster, seen: ObservedState, clusterId: string): Problem[] {
+  return reachedHosts(seen).flatMap(([name, on]) =>
+    unmounted(clusterOn(cluster, name), on).length > 0
+      ? notMounted(cluster, name, on)
+      : checkHostIsOurs(cluster, name, on, clusterId),
+  )
+}

@@ -1,0 +1,66 @@
+import { warningOn, type Problem } from '../../../engine/problem.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { reachedHosts, type FormedSeen, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
+import { isSameCa } from '../../../pki/certificate.ts'
+import { crlTimes } from '../../../pki/crl-times.ts'
+import { openPki } from '../../../pki/open.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { lackedRevocations } from '../../../preflight/crl-match.ts'
+import { certificatesIn, checkPkiMatch } from '../../../preflight/pki-match.ts'
+import { pkiPassphrase } from '../../../session/secrets.ts'
+import type { Situation } from './situation.ts'
+
+/** The newest copy of `pki/` may be lost with the controller. An older one is enough for a new cluster if it has a CA that the hosts trust. */
+export function checkSameCa(cluster: Cluster, seen: ObservedState, store: PkiStore | undefined): Problem[] {
+  return reachedHosts(seen).flatMap(([host, on]) => {
+    const problems = checkPkiMatch(cluster, { hosts: new Map([[host, on]]) }, store)
+    if (store !== undefined && trustsOurCa(cluster, on, store))
+      return problems.map(({ error: { message } }) =>
+        warningOn(host, {
+          message: `${message}; the new cluster gets the certificates of this copy`,
+          next: 'use a newer copy if you have one; otherwise replace the certificates afterwards: etcd-deploy rotate-certs',
+        }),
+      )
+    for (const { error } of problems) error.next.push('if no such copy is left, see "pki/ is lost" in docs/restore.md')
+    return problems
+  })
+}
+
+/** The ID of the cluster that exists now: the one in `pki/`, unless the hosts have a later one that this copy does not know. */
+export function presentClusterId(
+  cluster: Cluster,
+  seen: ObservedState,
+  store: PkiStore | undefined,
+): string | undefined {
+  return (laterCluster(cluster, seen, store) ?? store?.formed)?.clusterId
+}
+
+/** Copies from the hosts to `pki/` what it lacks, before their files are removed. Otherwise revoked clients could connect again. */
+export async function updateOlderPki({ session, seen }: Situation): Promise<void> {
+  const { cluster } = session
+  const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+  if (store === undefined) return
+  const revocations = await lackedRevocations(cluster, seen, store)
+  if (revocations.length > 0) await store.revoke(revocations, crlTimes(cluster, new Date()))
+  const later = laterCluster(cluster, seen, store)
+  if (later === undefined) return
+  await store.close(new Date(later.formedAt), [])
+  await store.rememberFormed({ ...later, formedAt: new Date(later.formedAt) })
+}
+
+function laterCluster(cluster: Cluster, seen: ObservedState, store: PkiStore | undefined): FormedSeen | undefined {
+  if (store === undefined) return undefined
+  const hosts = reachedHosts(seen).flatMap(([, on]) => (on.formed === undefined ? [] : [on]))
+  const formed = hosts[0]?.formed
+  if (formed?.cluster !== cluster.name) return undefined
+  const isOurs = hosts.every((on) => on.formed?.clusterId === formed.clusterId && trustsOurCa(cluster, on, store))
+  const known = [...store.closed, ...(store.formed === undefined ? [] : [store.formed])]
+  const isLater = known.every(({ clusterId, formedAt }) => clusterId !== formed.clusterId && formedAt < formed.formedAt)
+  return isOurs && isLater ? formed : undefined
+}
+
+function trustsOurCa(cluster: Cluster, on: ReachedHost, store: PkiStore): boolean {
+  const trusted = certificatesIn(on, layoutOf(cluster).peerCa)
+  return store.trust().peer.some((own) => trusted.some((ca) => isSameCa(own, ca)))
+}

@@ -1,0 +1,96 @@
+import type { OperationRecord } from '../../../engine/operation.ts'
+import { initialCluster } from '../../../etcd/urls.ts'
+import { countWarnings } from '../../../inventory/rules.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { recordedOperation } from '../../../preflight/operation/unfinished.ts'
+import { removeFromInventory } from '../../../session/inventory/remove-nodes.ts'
+import { liveRun } from '../../../session/live-run.ts'
+import { beginOperation } from '../../../session/operation/record.ts'
+import type { Found, Plan } from '../../../session/operation/run.ts'
+import { tellEndpoints } from '../../../session/print-cluster.ts'
+import type { Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { isAmong, namesOf } from './members.ts'
+import type { Restoration } from './recorded.ts'
+import { highestRevision } from './revision.ts'
+import type { Situation } from './situation.ts'
+
+/** The record of a new or resumed restore or recovery. */
+export async function recordOf(
+  whole: Session,
+  found: Found,
+  { session, clusterId, gone, survivors, earlier, store }: Situation,
+  { name, finish, args: own }: Pick<OperationRecord, 'name' | 'finish' | 'args'>,
+): Promise<OperationRecord> {
+  const before = earlier ?? {
+    replaced: await recordedOperation(whole.cluster, found.seen),
+    ...(store === undefined && { hasNewCa: true }),
+  }
+  const args = { ...before, ...own, clusterId, gone, survivors, members: initialCluster(session.cluster) }
+  // Ending members removes the record from their hosts. That must not look as if another controller had finished the operation.
+  const { onHosts: _, ...begun } = found.own ?? beginOperation({ name, args, finish }, found.suspended)
+  return { ...begun, args, finish }
+}
+
+/** The part of the command line that confirms the dead hosts. */
+export function goneOption({ gone }: Pick<Situation, 'gone'>): string {
+  return gone.length === 0 ? '' : ` --gone ${namesOf(gone).join(',')}`
+}
+
+/** A restore may end the record of another operation, but not while that operation runs. */
+export async function refuseLiveRun(session: Session): Promise<void> {
+  const other = await liveRun(session)
+  if (other !== undefined) throw other
+}
+
+/** Writes the record, and deletes the nodes of dead hosts from the inventory. The locks prove that no other run has begun during the questions. */
+export function withoutGoneNodes(whole: Session, { session, gone }: Situation): Pick<Plan, 'editInventory'> {
+  const { cluster } = session
+  // The user has confirmed that these hosts are gone.
+  const ask = { ...whole.ask, confirm: () => Promise.resolve(true) }
+  const dead = whole.cluster.nodes.filter((node) => isAmong(gone, node))
+  const open = { message: `${cluster.file} still has ${namesOf(dead).join(', ')}`, next: 'edit it, then:' }
+  return {
+    editInventory: (keep) =>
+      withLocks(session, async () => {
+        const isEdited =
+          dead.length === 0 ||
+          (await removeFromInventory({ ...whole, ask }, dead, (edit) => keep({ edit }))) === 'edited'
+        await keep()
+        return isEdited ? { cluster } : { cluster, open }
+      }),
+  }
+}
+
+/** Judges the number of members that the new cluster gets. If dead hosts leave fewer than three, `reportNewCluster` says so. */
+export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, gone: Situation['gone']): void {
+  const count = cluster.nodes.length
+  if (gone.length === 0 || count >= 3) for (const message of countWarnings(count)) emit({ type: 'warning', message })
+}
+
+/** Prints what clients and the operator must know about every restored cluster. */
+export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, hasNewCa }: Restoration): void {
+  tellEndpoints(emit, cluster)
+  if (rescued !== undefined)
+    emit({
+      type: 'note',
+      message: `the cluster was formed again without its dead hosts, with the writes that ${rescued.label} has received since the restore`,
+    })
+  if (hasNewCa === true && cluster.tls.mode !== 'off')
+    emit({
+      type: 'warning',
+      message: `${cluster.pki.dir} did not exist, so the cluster has a new CA: all clients need it, and new certificates`,
+      next: ['for each client: etcd-deploy certs issue NAME'],
+    })
+  if (gone.length > 0 && cluster.nodes.length < 3)
+    emit({
+      type: 'note',
+      message:
+        'this cluster survives no failure: enter more hosts in the inventory, then run etcd-deploy member add NODES',
+    })
+}
+
+/** Older releases cannot raise the revision. Clients cannot have written this much since the start. */
+export function isRaised(revision: number, seen: ObservedState): boolean {
+  return highestRevision(seen) > revision + 100_000_000
+}

@@ -1,0 +1,52 @@
+import { hostOf } from '../../../engine/observe.ts'
+import { task } from '../../../engine/task.ts'
+import { DeployError } from '../../../base/errors.ts'
+import type { Alarm } from '../../../etcd/etcdctl-output.ts'
+import { activeAlarms } from '../../../observe/active-alarms.ts'
+import { memberAccess } from '../../../observe/etcdctl-shell.ts'
+import { memberList } from '../../../observe/members.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import type { Session } from '../../../session/session.ts'
+
+/**
+ * Clears the alarms that came with the snapshot, and tries a write. Returns the error if the cluster rejects it. `stored`: the number of
+ * alarms in the snapshot, if known. The caller holds the locks.
+ */
+export async function proveWrites(
+  { cluster, connections, emit, signal, fence }: Session,
+  seen: ObservedState,
+  stored: number | undefined,
+): Promise<DeployError | undefined> {
+  const [node] = cluster.nodes
+  if (node === undefined) return undefined
+  const alarms = activeAlarms(seen)
+  const ids = memberList(seen)?.map(({ id }) => id)
+  const disarms = stored !== 0 && areOfOldMembers(alarms, ids)
+  const what = disarms ? 'clear the alarms of the old cluster, and try a write' : 'try a write'
+  const script = { text: prove, args: [disarms ? 'yes' : '', ...memberAccess(cluster, node)] }
+  const { blocks, stderr } = await task(emit, { id: 'prove-writes', what }, () =>
+    hostOf(connections, node.name).run([script], { what, signal, timeoutMs: 300_000, fence }),
+  )
+  if (disarms && alarms.some(({ kind }) => kind === 'CORRUPT'))
+    emit({
+      type: 'warning',
+      message: 'the snapshot was saved during the alarm CORRUPT, so it may have the data of a damaged member',
+      next: ['if the data is wrong, use an older snapshot: etcd-deploy snapshot restore --replace FILE'],
+    })
+  if (blocks[0]?.code === 0) return undefined
+  return new DeployError({
+    host: node.name,
+    message: 'the data is restored, but the cluster rejects writes',
+    tried: 'grant a lease',
+    answered: stderr.trim(),
+    next: 'see the cause and its repair: etcd-deploy status',
+  })
+}
+
+/** etcdctl can only clear all alarms, so none is cleared if a member of the new cluster has raised one. */
+export function areOfOldMembers(alarms: readonly Alarm[], ids: readonly string[] | undefined): boolean {
+  return alarms.length > 0 && ids !== undefined && alarms.every(({ memberId }) => !ids.includes(memberId))
+}
+
+const prove = shellFile(import.meta.url, './prove-writes.sh')

@@ -1,0 +1,64 @@
+import type { OperationRecord } from '../../../engine/operation.ts'
+import type { Cluster, NodeName } from '../../../inventory/model.ts'
+import type { ReplacedLines } from '../../../inventory/source/replaced-lines.ts'
+import { reached, type ObservedState } from '../../../observe/state.ts'
+import type { RecordedMember } from '../../../pki/state.ts'
+import { finishLine, nothingChanged, type RecordedOperation } from '../../../session/operation/recorded.ts'
+import { survivorsOf } from './members.ts'
+
+/** The arguments in the operation record of `recover` and `snapshot restore`. */
+export type Restoration = {
+  /** The ID of the cluster that is replaced. Absent if there was none. */
+  clusterId?: string | undefined
+  gone: RecordedMember[]
+  survivors: NodeName[]
+  /** The members of the new cluster, as `initial-cluster` has them. */
+  members: string
+  /** The chosen data. Absent in the record that an older release has written for `snapshot restore`. */
+  source?: DataFile
+  /** The data of a new cluster that had served before it lost a host. It takes the place of `source`. */
+  rescued?: DataFile
+  /** The amount by which the revision is raised. It must be the same on all members. */
+  raise?: number
+  /** The node, backup or file that the user has named. */
+  from?: string | undefined
+  /** `pki/` did not exist before. */
+  hasNewCa?: true
+  /** The operation that was unfinished before. `--abort` brings its record back. */
+  replaced?: OperationRecord | undefined
+  edit?: ReplacedLines
+}
+
+/** A snapshot on the controller. */
+export interface DataFile {
+  label: string
+  file: string
+  sha256: string
+  revision: number
+}
+
+export function restorationOf({ args }: OperationRecord): Restoration {
+  return { gone: [], survivors: [], members: '', ...args }
+}
+
+/** Whether every survivor still has its old data in place, so that the old cluster could run again. */
+export function isUntouched(
+  cluster: Cluster,
+  { survivors, clusterId }: Pick<Restoration, 'survivors' | 'clusterId'>,
+  seen: ObservedState,
+): boolean {
+  const withOldData = survivorsOf(cluster, seen).filter((name) => {
+    const on = reached(seen, name)
+    return (on?.logIds ?? on?.formed)?.clusterId === clusterId
+  })
+  return survivors.length > 0 && survivors.every((name) => withOldData.includes(name))
+}
+
+export const recordedRestoration = {
+  // Only the command itself has the data that its stages need.
+  stages: () => Promise.resolve(undefined),
+  progress: (cluster, record, seen) =>
+    isUntouched(cluster, restorationOf(record), seen)
+      ? nothingChanged
+      : { kind: 'changed', why: 'the data of the old cluster is no longer in place', next: [finishLine(record)] },
+} satisfies RecordedOperation

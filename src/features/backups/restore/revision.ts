@@ -1,0 +1,37 @@
+import { leastRaise } from '../../../etcd/restore-amounts.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { readBackups } from '../stored/read-backups.ts'
+import type { Situation } from './situation.ts'
+
+/** Returns by how much a restore must raise this revision. A watch from a revision that the cluster has not reached gets no event and no error. */
+export async function raiseFor({ session, seen, store, earlier }: Situation, revision: number): Promise<number> {
+  // The backups are one source among several, and must not keep the cluster from coming back.
+  const backups = session.cluster.backup === undefined ? [] : await readBackups(session).catch(() => [])
+  // An interrupted run may have stopped the members, which then report no revision.
+  const before = (earlier?.source?.revision ?? 0) + (earlier?.raise ?? 0) - leastRaise
+  return raiseAbove(revision, store, [highestRevision(seen), before, ...backups.map((backup) => backup.revision)])
+}
+
+export function raiseAbove(
+  revision: number,
+  store: Pick<PkiStore, 'closed' | 'formed' | 'etcdRevision'> | undefined,
+  known: readonly number[],
+): number {
+  // Older releases have recorded no revisions. Each cluster but the first may come from a restore.
+  const restores = (store?.closed.length ?? 0) + (store?.formed === undefined ? 0 : 1) - 1
+  const all = [revision, store?.etcdRevision ?? 0, restores * leastRaise, ...known.filter(Number.isSafeInteger)]
+  return Math.max(...all) - revision + leastRaise
+}
+
+/** Returns 0 if no member answers. */
+export function highestRevision(seen: ObservedState): number {
+  return Math.max(0, ...reachedHosts(seen).map(([, { etcd }]) => Number(etcd?.status?.revision ?? 0)))
+}
+
+/** Tells the revision of the source from that of the new cluster, which is far higher. */
+export function revisionsText(saved: number | undefined, seen: ObservedState): string {
+  if (saved === undefined) return ''
+  const now = highestRevision(seen)
+  return ` up to revision ${saved}${now > saved ? `, and continues from revision ${now}` : ''}`
+}

@@ -1,0 +1,76 @@
+import { hostOf } from '../../../engine/observe.ts'
+import { refusalOn, type Problem } from '../../../engine/problem.ts'
+import { kibToRestore } from '../../../etcd/restore-amounts.ts'
+import type { HostCluster, NodeName } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
+import { binariesMiB } from '../../../preflight/disk-space.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { quoted } from '../../../session/options.ts'
+import type { Session } from '../../../session/session.ts'
+
+/** The old data is only renamed, so it frees no space for the new cluster. */
+export async function checkSpace(session: Session, seen: ObservedState, sizeBytes: number): Promise<Problem[]> {
+  const found = reachedHosts(seen).flatMap(([host, on]) =>
+    shortages(clusterOn(session.cluster, host), on, sizeBytes).map((short) => describe(session, host, on, short)),
+  )
+  return (await Promise.all(found)).flat()
+}
+
+interface Shortage {
+  path: string
+  freeKiB: number
+  neededKiB: number
+}
+
+export function shortages(
+  { paths }: HostCluster,
+  { space }: Pick<ReachedHost, 'space'>,
+  sizeBytes: number,
+): Shortage[] {
+  // The space for the binaries is read only if they are missing. They may be on the same file system.
+  const binariesKiB = space.has(paths.bin) ? binariesMiB * 1024 : 0
+  return [...space]
+    .filter(([path]) => path !== paths.bin)
+    .map(([path, { freeKiB }]) => {
+      const neededKiB = path === paths.data ? kibToRestore(sizeBytes) + binariesKiB : kibToRestore(0)
+      return { path, freeKiB, neededKiB }
+    })
+    .filter(({ freeKiB, neededKiB }) => freeKiB < neededKiB)
+}
+
+async function describe(
+  { cluster, connections, signal }: Session,
+  host: NodeName,
+  on: ReachedHost,
+  { path, freeKiB, neededKiB }: Shortage,
+): Promise<Problem[]> {
+  const script = { text: listUsage, args: [path, cluster.backup?.directory ?? ''] }
+  const options = { what: 'see what takes the space', signal, timeoutMs: 60_000 }
+  const { blocks } = await hostOf(connections, host).run([script], options)
+  const usage = [...(blocks[0]?.stdout ?? '').matchAll(/^(\d+)\t(.*)$/gm)]
+    .map(([, kib, name]) => ({ mib: Math.ceil(Number(kib) / 1024), name }))
+    .toSorted((a, b) => b.mib - a.mib)
+  const entries = path === clusterOn(cluster, host).paths.data ? on.dataEntries : on.walEntries
+  const renamed = entries.filter((entry) => entry.startsWith('member.')).map((entry) => quoted(`${path}/${entry}`))
+  const hasBackups = usage.some(({ name }) => name === cluster.backup?.directory)
+  return refusalOn(host, {
+    message: `${Math.floor(freeKiB / 1024)} MiB are free for ${path}; the restore needs ${Math.ceil(neededKiB / 1024)}, as it keeps the old data`,
+    tried: `see what takes the space on the file system of ${path}`,
+    answered: usage
+      .slice(0, 10)
+      .map(({ mib, name }) => `${mib} MiB: ${name}`)
+      .join('\n'),
+    next: [
+      ...(renamed.length === 0
+        ? []
+        : [
+            `if the data that earlier commands have renamed is no longer needed: etcd-deploy exec --sudo --on ${host} -- rm -r ${renamed.join(' ')}`,
+          ]),
+      ...(hasBackups ? [`move older backups out of ${cluster.backup?.directory}; see etcd-deploy backup list`] : []),
+      'free space or make the disk larger, then run the same command again',
+    ],
+  })
+}
+
+const listUsage = shellFile(import.meta.url, './list-usage.sh')

@@ -1,0 +1,92 @@
+import { rmSync } from 'node:fs'
+
+import { refuse } from '../../../engine/refuse.ts'
+import { envValues } from '../../../etcd/env-file.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { idsOfNewCluster } from '../../../etcd/member-ids.ts'
+import { leastRaise } from '../../../etcd/restore-amounts.ts'
+import { servedRevision, snapshotStatus } from '../../../etcd/snapshot-status.ts'
+import { initialCluster, peerUrl } from '../../../etcd/urls.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { seeHosts } from '../../../observe/hosts.ts'
+import { ownershipOf } from '../../../observe/ownership.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
+import { openPki } from '../../../pki/open.ts'
+import type { RecordedMember } from '../../../pki/state.ts'
+import { checkQuota } from '../../../preflight/data/snapshot.ts'
+import { endMembers } from '../../../session/end-members.ts'
+import type { Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { copyDatabase, copyPath } from './copy-database.ts'
+import { largestDatabase } from './database-sizes.ts'
+import { survivorsOf } from './members.ts'
+import type { DataFile, Restoration } from './recorded.ts'
+import type { Situation } from './situation.ts'
+import { checkSpace } from './space.ts'
+import { stopMembers } from './stop-members.ts'
+
+/**
+ * If a host dies while the new cluster is formed, the others start over without it, as their data lists it as a member. If they have had a
+ * quorum, clients may have written already. Then this function stops them, and returns their newest data as the source. Each run does so while
+ * that data is in place, because a boot starts the members again.
+ */
+export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
+  const { session: whole, seen, hasEnded, earlier } = now
+  const { cluster } = whole
+  const served = reachedHosts(seen)
+    .filter(([name, on]) => on.files.has(layoutOf(cluster).wasReady) && survivorsOf(cluster, seen).includes(name))
+    .map(([name]) => name)
+  const attempt = abandonedAttempt(cluster, seen)
+  if (!hasEnded || attempt === undefined) return {}
+  const data = await largestDatabase(whole, survivorsOf(cluster, seen))
+  refuse(whole, [...checkQuota(cluster, data), ...(await checkSpace(whole, seen, data.sizeBytes))])
+  if (served.length === 0) return {}
+  return withLocks(whole, async (session) => {
+    await stopMembers(session, seen)
+    const copies: DataFile[] = []
+    for (const name of served) {
+      const file = copyPath(cluster, attempt.clusterId, name)
+      await copyDatabase(session, name, file)
+      const status = snapshotStatus(file)
+      copies.push({ label: name, file, sha256: status.sha256, revision: servedRevision(status) })
+    }
+    const [rescued] = [...copies, ...(earlier?.rescued ? [earlier.rescued] : [])].toSorted(
+      (a, b) => b.revision - a.revision,
+    )
+    for (const { file } of copies) if (file !== rescued?.file) rmSync(file)
+    return rescued === undefined ? {} : { rescued, raise: leastRaise }
+  })
+}
+
+/** Ends the members of an attempt that had other hosts, and renames their data. */
+export async function endAbandoned(session: Session, gone: readonly RecordedMember[]): Promise<void> {
+  const { cluster } = session
+  const attempt = abandonedAttempt(cluster, await seeHosts(session))
+  if (attempt === undefined) return
+  const { clusterId, token, peerUrls } = attempt
+  const members = gone.filter((member) => peerUrls.includes(peerUrl(cluster, member)))
+  // First, as the hosts no longer show the attempt afterwards.
+  await (await openPki(cluster.pki.dir, cluster.name))?.abandon({ clusterId, token, members }, new Date())
+  await endMembers(session, clusterId, { isRestoring: true })
+}
+
+interface Attempt {
+  clusterId: string
+  token: string
+  peerUrls: string[]
+}
+
+/** The settings of a member are written before its data, and removed after it. */
+function abandonedAttempt(cluster: Cluster, seen: ObservedState): Attempt | undefined {
+  return reachedHosts(seen).flatMap(([, on]) => attemptOn(cluster, on) ?? [])[0]
+}
+
+function attemptOn(cluster: Cluster, on: ReachedHost): Attempt | undefined {
+  if (ownershipOf(cluster, on, 'settings').kind !== 'ours')
+    return on.formed && { clusterId: on.formed.clusterId, token: on.formed.token, peerUrls: [] }
+  const settings = envValues(on.files.get(layoutOf(cluster).env)?.text ?? '')
+  const { ETCD_INITIAL_CLUSTER: members = '', ETCD_INITIAL_CLUSTER_TOKEN: token = '' } = settings
+  if (members === initialCluster(cluster)) return undefined
+  const peerUrls = members.split(',').map((member) => member.slice(member.indexOf('=') + 1))
+  return { clusterId: idsOfNewCluster(peerUrls, token).clusterId, token, peerUrls }
+}

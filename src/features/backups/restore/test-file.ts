@@ -1,0 +1,61 @@
+import { randomBytes } from 'node:crypto'
+import { appendFileSync, chmodSync, copyFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { DeployError, refusedError } from '../../../base/errors.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot-status.ts'
+import { seeHosts } from '../../../observe/hosts.ts'
+import { isHealthy, isLeader } from '../../../observe/members.ts'
+import { reachedHosts } from '../../../observe/state.ts'
+import { isRead } from '../../../preflight/data/snapshot.ts'
+import { testBeforeRestore, testRestore, type Tested } from '../stored/test-restore.ts'
+import type { Session } from '../../../session/session.ts'
+import { snapshotFolder } from '../../../session/snapshot/folder.ts'
+
+/**
+ * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless the controller cannot
+ * read it either: then nothing has checked the file for which a cluster would end.
+ */
+export function testFile(session: Session, snapshot: SnapshotToRestore): Promise<void> {
+  return withUpload(session, snapshot, async (tested) => {
+    if (isRead(snapshot)) return testBeforeRestore(session, tested)
+    const message = await testRestore(session, tested).catch((error: unknown) => {
+      if (error instanceof DeployError)
+        error.next.splice(
+          0,
+          Infinity,
+          'use another snapshot; if only the host is the cause, fix it and run the same command again',
+        )
+      throw error
+    })
+    session.emit({ type: 'note', message })
+  })
+}
+
+/** Copies a file. With its checksum at the end, the copy of a member's own file is an ordinary snapshot. */
+export function copyWithChecksum({ file, isProven, sha256 }: SnapshotToRestore, copy: string): SnapshotToRestore {
+  copyFileSync(file, copy)
+  chmodSync(copy, 0o600)
+  if (!isProven) appendFileSync(copy, Buffer.from(sha256, 'hex'))
+  return snapshotToRestore(copy, {})
+}
+
+/** Prepares the test of a file on the host of a follower, which has less to do than the leader. */
+export async function withUpload<T>(
+  session: Session,
+  snapshot: SnapshotToRestore,
+  test: (tested: Tested) => Promise<T>,
+): Promise<T> {
+  const hosts = reachedHosts(await seeHosts(session))
+  const [host] = hosts.find(([, on]) => isHealthy(on) && !isLeader(on)) ?? hosts[0] ?? []
+  if (host === undefined) throw refusedError({ message: 'no host can be reached', next: 'etcd-deploy status' })
+  const upload = ({ file, sizeBytes, sha256 }: SnapshotToRestore): Promise<T> =>
+    test({ host, upload: { kind: 'file', path: file, size: sizeBytes, sha256 } })
+  if (snapshot.isProven) return upload(snapshot)
+  const complete = join(snapshotFolder(session.cluster), `test-${randomBytes(4).toString('hex')}.db`)
+  try {
+    return await upload(copyWithChecksum(snapshot, complete))
+  } finally {
+    rmSync(complete, { force: true })
+  }
+}

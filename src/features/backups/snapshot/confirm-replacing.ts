@@ -1,0 +1,93 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { asWarnings } from '../../../engine/problem.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { DeployError } from '../../../base/errors.ts'
+import { servedRevision, snapshotStatus } from '../../../etcd/snapshot-status.ts'
+import { tellV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
+import { checkDeletedData } from '../../../preflight/data/deleted.ts'
+import { notConfirmed } from '../../../session/confirm.ts'
+import { quoted } from '../../../session/options.ts'
+import { keyChanges, LiveSum } from '../restore/live-sum.ts'
+import { namesOf } from '../restore/members.ts'
+import { highestRevision } from '../restore/revision.ts'
+import type { Situation } from '../restore/situation.ts'
+import type { Session } from '../../../session/session.ts'
+import { snapshotFolder } from '../../../session/snapshot/folder.ts'
+import { takeSnapshot } from '../../../session/snapshot/take.ts'
+import { lossText, type Loss } from './loss.ts'
+import type { Source } from './source.ts'
+
+/** Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo the restore. */
+export async function confirmReplacing(now: Situation, source: Source, options: { snapshot?: boolean }): Promise<void> {
+  const { session, seen, gone } = now
+  const { cluster, ask, emit } = session
+  const revision = highestRevision(seen)
+  const saved = options.snapshot === false || revision === 0 ? undefined : await savePresent(session)
+  try {
+    // Data that was deleted under a running member cannot be renamed, so only the snapshot keeps it.
+    const deleted = checkDeletedData(cluster, seen)
+    if (saved === undefined) refuse(session, deleted)
+    else
+      for (const { error } of asWarnings(deleted)) emit({ type: 'warning', host: error.host, message: error.message })
+    const loss = lossText({
+      restored: {
+        kind: source.kind,
+        time: source.time,
+        revision: source.snapshot.revision,
+        keys: source.snapshot.totalKeys,
+      },
+      present: { revision: revision === 0 ? undefined : revision },
+      now: new Date(),
+      ...(saved !== undefined && compare(saved, source)),
+    })
+    emit({ type: 'warning', message: loss })
+    tellV2Keys(session, seen)
+    const v2 = v2Sentence(v2KeysOf(seen))
+    const question = [
+      `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with the data of ${source.from}.`,
+      'The writes described above are lost. The old data is renamed, not deleted.',
+      ...(gone.length === 0 ? [] : ['Lost hosts leave the inventory.']),
+      ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
+    ].join(' ')
+    if (!(await ask.typed(question, cluster.name, '--yes'))) throw notConfirmed()
+  } catch (error) {
+    if (saved !== undefined) rmSync(saved)
+    throw error
+  }
+  if (saved !== undefined)
+    emit({
+      type: 'note',
+      message: `snapshot saved: ${saved}; to undo the restore: etcd-deploy snapshot restore --replace ${quoted(saved)}`,
+    })
+}
+
+/** A cluster that must be restored may be too damaged for a snapshot. */
+async function savePresent(session: Session): Promise<string | undefined> {
+  const { cluster, emit, signal } = session
+  const time = new Date().toISOString().replaceAll(/[:.]/g, '-')
+  try {
+    return (await takeSnapshot(session, join(snapshotFolder(cluster), `${cluster.name}-${time}.db`))).file
+  } catch (error) {
+    if (!(error instanceof DeployError) || signal.aborted) throw error
+    emit({ type: 'warning', message: `no snapshot of the present data was saved: ${error.message}` })
+    return undefined
+  }
+}
+
+function compare(saved: string, source: Source): Partial<Loss> {
+  const [present, restored] = [new LiveSum(), new LiveSum()]
+  try {
+    const status = snapshotStatus(saved, { onRevision: present.add })
+    snapshotStatus(source.snapshot.file, { skipHashCheck: true, onRevision: restored.add })
+    return {
+      present: { revision: servedRevision(status), keys: status.totalKeys },
+      changes: keyChanges(present, restored),
+    }
+  } catch (error) {
+    // The text then says that the keys were not compared.
+    if (error instanceof DeployError) return {}
+    throw error
+  }
+}

@@ -1,0 +1,85 @@
+import { refuse } from '../../../engine/refuse.ts'
+import { refusedError, usageError } from '../../../base/errors.ts'
+import { backupRemarks, newestGood } from '../stored/choose-backup.ts'
+import { readBackups, type BackupJson } from '../stored/read-backups.ts'
+import { unreachable } from '../../../session/connect.ts'
+import type { Session } from '../../../session/session.ts'
+
+export interface BackupChoice {
+  /** Without a name, the newest backup that is not suspect is chosen. */
+  name?: string | undefined
+  clusterId?: string | undefined
+  /** The cluster that exists now. Its backups are preferred, unless `clusterId` is set. */
+  presentId?: string | undefined
+}
+
+/** Chooses a backup, and prints everything that speaks against it. */
+export async function chooseBackup(
+  session: Session,
+  { name, clusterId, presentId }: BackupChoice,
+): Promise<BackupJson> {
+  const { connections, emit } = session
+  const backups = await readBackups(session)
+  const absent = unreachable(connections)
+  if (absent.length > 0)
+    emit({ type: 'warning', message: `${absent.join(', ')} may have a newer backup, but cannot be reached` })
+  const present = backups.find((each) => each.clusterId === presentId)?.clusterId
+  const backup = name === undefined ? newestOf(backups, clusterId ?? present) : named(backups, name)
+  const which = name === undefined ? 'the newest backup' : 'the backup'
+  emit({ type: 'note', message: `${which} is ${factsOf(backup)}, on ${backup.host}: ${contentsOf(backup)}` })
+  if (presentId !== undefined && backup.clusterId !== presentId)
+    emit({
+      type: 'warning',
+      message: `${backup.name} is a backup of the cluster ${backup.clusterId}, not of the present one`,
+    })
+  refuse(session, backupRemarks(backup, backups))
+  return backup
+}
+
+/** Without `clusterId`, the user must choose if there are backups of several clusters: the newest may be of an empty one. */
+export function newestOf(backups: readonly BackupJson[], clusterId: string | undefined): BackupJson {
+  const clusters = Map.groupBy(backups, (backup) => backup.clusterId)
+  if (clusters.size === 0)
+    throw refusedError({
+      message: 'no host has a backup',
+      next: [
+        'restore a file: etcd-deploy snapshot restore FILE',
+        'if the cluster runs, save one: etcd-deploy backup now',
+      ],
+    })
+  const own = clusterId === undefined && clusters.size === 1 ? backups : clusters.get(clusterId?.toLowerCase() ?? '')
+  if (own === undefined)
+    throw usageError(
+      clusterId === undefined
+        ? `there are backups of ${clusters.size} clusters`
+        : `there is no backup of a cluster with the ID ${clusterId}`,
+      [...clusters].flatMap(([id, [first]]) => {
+        const newest = newestGood(backups, id) ?? first
+        return newest === undefined ? [] : `add --cluster-id ${id} for ${factsOf(newest)}: ${contentsOf(newest)}`
+      }),
+    )
+  const newest = newestGood(own)
+  if (newest !== undefined) return newest
+  throw refusedError({
+    message: 'all backups of this cluster are suspect, so you must choose one',
+    answered: own.map((each) => `${each.name}: ${contentsOf(each)}; ${each.suspect}`).join('\n'),
+    next: `write its name instead of --latest, for example ${own[0]?.name}`,
+  })
+}
+
+function named(backups: readonly BackupJson[], name: string): BackupJson {
+  const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
+  if (found !== undefined) return found
+  throw usageError(
+    `there is no file ${name}, and no host has a backup with this name`,
+    'to see all backups: etcd-deploy backup list',
+  )
+}
+
+function factsOf({ name, time }: BackupJson): string {
+  return `${name} (${time})`
+}
+
+function contentsOf({ revision, keys }: BackupJson): string {
+  return `revision ${revision}, ${keys ?? 'unknown'} keys`
+}

@@ -1,0 +1,49 @@
+import type { OperationRecord } from '../../../engine/operation.ts'
+import { refusal, type Problem } from '../../../engine/problem.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { checkHostIsFree } from '../../../preflight/foreign-host.ts'
+import { hasMemberData } from '../../../observe/member-data.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { SnapshotStatus } from '../../../etcd/snapshot-status.ts'
+import { startOver } from '../restore/form.ts'
+import { quoted } from '../../../session/options.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+
+/** Finds hosts with an etcd that is not managed by etcd-deploy. `down`, which the next check suggests, would not remove it. */
+export function checkHostsAreFree(cluster: Cluster, seen: ObservedState): Problem[] {
+  return cluster.nodes.flatMap((node) => checkHostIsFree(cluster, node, seen))
+}
+
+/** Refuses hosts with a member. `formed` is true if `pki/` knows their cluster: then the command `replacing` can replace it. */
+export function checkNoCluster(cluster: Cluster, seen: ObservedState, formed: boolean, replacing: string): Problem[] {
+  const held = reachedHosts(seen).flatMap(([host, on]) =>
+    on.formed !== undefined || on.process !== undefined || hasMemberData(clusterOn(cluster, host), on) ? [host] : [],
+  )
+  if (!formed && held.length === 0) return []
+  return refusal({
+    message: formed
+      ? 'a cluster already exists, and only --replace ends it'
+      : 'a cluster already exists, but pki/ does not record it',
+    tried: 'look for members, their data and a record in pki/',
+    answered: held.length === 0 ? 'pki/ records that the cluster was created' : `found on ${held.join(', ')}`,
+    next: [
+      ...(formed
+        ? [`to replace it, after all checks and a question: ${replacing}`]
+        : ['if you have a copy of pki/, also an old one, put it beside the inventory, and add --replace']),
+      'or remove it with etcd-deploy down (its data is renamed, not deleted), then run the same command again',
+    ],
+  })
+}
+
+/** Members with different data cannot form a cluster. */
+export function checkSameSnapshot(
+  { args, finish }: Pick<OperationRecord, 'args' | 'finish'>,
+  { file, sha256 }: Pick<SnapshotStatus, 'file' | 'sha256'>,
+): Problem[] {
+  if (args['sha256'] === sha256) return []
+  return refusal({
+    message: `an unfinished restore uses another snapshot than ${file}, and members may already have its data`,
+    tried: 'compare with the operation record',
+    next: [`resume it: ${finish}`, startOver(quoted(file))],
+  })
+}

@@ -1,0 +1,74 @@
+import type { FilePut } from '../../../host/host.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { initialCluster, peerUrl } from '../../../etcd/urls.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '../../../observe/member-data.ts'
+import { withFiles, type FileSeen } from '../../../observe/state.ts'
+import type { SnapshotWanted, EtcdStep } from '../../../desired/state.ts'
+import { kibToRestore, leastRaise } from '../../../etcd/restore-amounts.ts'
+import { changeEach } from '../../../steps/host-change.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+
+/**
+ * Restores the data of every member before the cluster is created. All members use the same file, because etcd does not notice if they
+ * start with different data.
+ */
+export const restoreData: EtcdStep = {
+  name: 'data of the snapshot',
+  next: (want, seen) => {
+    const { cluster, formation, restores } = want
+    if (restores === undefined || formation.kind === 'formed') return []
+    const at = layoutOf(cluster)
+    const { user, group } = cluster.service
+    return changeEach(seen, (on, host) => {
+      const node = cluster.nodes.find(({ name }) => name === host)
+      const own = clusterOn(cluster, host)
+      const { data, wal = '' } = own.paths
+      // A member that was ready may have voted and accepted writes since. Restoring it again would lose them.
+      if (node === undefined || hasWholeMember(own, on) || on.files.has(at.wasReady)) return undefined
+      const neededKiB = String(kibToRestore(restores.sizeBytes))
+      const raise = String(restores.raise ?? leastRaise)
+      const identity = [host, initialCluster(cluster), formation.token, peerUrl(cluster, node)]
+      const options = [`${user}:${group}`, neededKiB, restores.isProven ? '' : 'yes', raise, ...identity]
+      return {
+        what: `restore the snapshot into ${data}`,
+        why: 'the new cluster starts with its data',
+        script: {
+          text: restore,
+          args: [data, wal, at.etcdctl, at.etcdutl, ...options],
+          files: [snapshotFile(`${data}/${folder}/db`, restores)],
+        },
+        timeoutMs: 1_800_000,
+        after: (now) => ({
+          hasNoLog: false,
+          dataEntries: [...now.dataEntries, 'member'],
+          ...(wal === '' ? {} : { walEntries: [...now.walEntries, 'member'] }),
+          files: withFiles(
+            now,
+            ['', '/snap', ...(wal === '' ? ['/wal'] : [])].map((below) => [
+              `${data}/member${below}`,
+              { ...directory, owner: user, group },
+            ]),
+          ),
+        }),
+      }
+    })
+  },
+}
+
+/** `up` ignores directories called `member.…`. restore.sh uses the same name. */
+const folder = 'member.restoring'
+
+const directory: Omit<FileSeen, 'owner' | 'group'> = { type: 'directory', mode: 0o700, size: 0, modifiedS: 0 }
+
+function snapshotFile(path: string, { file, sizeBytes, sha256 }: SnapshotWanted): FilePut {
+  return {
+    path,
+    mode: 0o600,
+    owner: 'root',
+    group: 'root',
+    content: { kind: 'file', path: file, size: sizeBytes, sha256 },
+  }
+}
+
+const restore = shellFile(import.meta.url, './restore.sh')

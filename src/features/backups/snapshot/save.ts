@@ -1,0 +1,53 @@
+import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { toExitCode } from '../../../session/print-error.ts'
+import { toStdout } from './to-stdout.ts'
+import { takeSnapshot, type SavedSnapshot } from '../../../session/snapshot/take.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { bytesText } from '../../../ui/units.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import { withSession } from '../../../session/session.ts'
+
+/** The output of `snapshot save --json`. */
+export interface SavedSnapshotJson extends Omit<SavedSnapshot, 'revision'> {
+  v: 1
+  type: 'snapshot'
+  /** Null if the host has no tool that can read it. */
+  revision: number | null
+  /** The cluster had no quorum, so the member may lack the last writes. */
+  mayLackWrites?: true
+}
+
+export function snapshotSave(file: string, options: CommonOptions): Promise<ExitCode> {
+  return toExitCode(options, async () => {
+    if (file === '-' && options.json === true) throw usageError('stdout cannot have both the snapshot and --json')
+    if (file === '-' && process.stdout.isTTY)
+      throw usageError(
+        'a terminal cannot show a snapshot',
+        'send it to a program or a file: etcd-deploy snapshot save - | age …',
+      )
+    return save(file, options)
+  })
+}
+
+function save(file: string, options: CommonOptions): Promise<ExitCode> {
+  return withSession({ command: 'snapshot save', stdout: 'answer' }, options, async (session) => {
+    if (file === '-') {
+      const { mayLackWrites, notRead } = await toStdout((temporary) => takeSnapshot(session, temporary))
+      return mayLackWrites === true || notRead !== undefined ? exitCode.differs : exitCode.done
+    }
+    const saved = await takeSnapshot(session, file)
+    const json: SavedSnapshotJson = { v: 1, type: 'snapshot', ...saved, revision: saved.revision ?? null }
+    session.answer(`${options.json === true ? JSON.stringify(json) : text(saved)}\n`)
+    // So that a scheduled backup does not replace good snapshots with those of a member that lost the others, or is damaged.
+    return saved.mayLackWrites === true || saved.notRead !== undefined ? exitCode.differs : exitCode.done
+  })
+}
+
+function text({ file, member, revision, sizeBytes, sha256 }: SavedSnapshot): string {
+  const facts = [
+    `revision ${revision ?? 'unknown, because no etcdutl on the host could read it'}`,
+    `${bytesText(sizeBytes)} (${sizeBytes} bytes)`,
+    `through ${member}`,
+  ]
+  return `${cleanLine(file)}: ${facts.join(', ')}\nSHA-256 ${sha256}`
+}

@@ -1,0 +1,50 @@
+import { existsSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
+
+import { usageError } from '../../../base/errors.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot-status.ts'
+import { unpackedSnapshot } from './unpack.ts'
+
+/** A snapshot on the controller. */
+export interface Source {
+  /** The argument that selects it: the name of a backup, or the path of a file, which may be packed. */
+  from: string
+  kind: 'file' | 'backup'
+  /** When the backup was saved, or the file was last written. */
+  time?: string
+  /** Names the unpacked file. */
+  snapshot: SnapshotToRestore
+}
+
+/** The argument of `snapshot restore` and `snapshot test`. With neither field, it means the newest backup. */
+export interface Given {
+  file?: Source
+  name?: string
+}
+
+/** Reads a file before `work` connects to the hosts, as a large one takes long. */
+export async function withGiven<T>(
+  word: string | undefined,
+  options: { latest?: true; skipHashCheck?: true },
+  work: (given: Given) => Promise<T>,
+): Promise<T> {
+  if ((word === undefined) === (options.latest !== true))
+    throw usageError('name a snapshot or a backup, or add --latest for the newest backup')
+  if (word === undefined) return work({})
+  const name = backupName(word)
+  if (name !== undefined && !existsSync(word)) return work({ name })
+  const { path, remove } = await unpackedSnapshot(word)
+  try {
+    const snapshot = snapshotToRestore(path, options)
+    return await work({
+      file: { from: resolve(word), kind: 'file', time: statSync(word).mtime.toISOString(), snapshot },
+    })
+  } finally {
+    await remove()
+  }
+}
+
+/** The names of backups begin with their time. */
+function backupName(word: string): string | undefined {
+  return /^\d{4}-\d\d-\d\dT[^/]+$/.test(word) ? word.replace(/\.db$/, '') : undefined
+}

@@ -1,0 +1,73 @@
+import { randomBytes } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { refuse } from '../../../engine/refuse.ts'
+import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
+import { snapshotToRestore } from '../../../etcd/snapshot-status.ts'
+import { seeHosts } from '../../../observe/hosts.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { tellV2Keys } from '../../../observe/v2-keys.ts'
+import { fetchBackup } from '../stored/fetch-backup.ts'
+import { pathOf } from '../stored/read-backups.ts'
+import { testRestore } from '../stored/test-restore.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import { toExitCode } from '../../../session/print-error.ts'
+import { checkRestore } from '../restore/checks.ts'
+import { withUpload } from '../restore/test-file.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import { snapshotFolder } from '../../../session/snapshot/folder.ts'
+import { chooseBackup } from './newest-backup.ts'
+import { withGiven, type Source } from './source.ts'
+
+export interface SnapshotTestOptions extends CommonOptions {
+  latest?: true
+  clusterId?: string
+  skipHashCheck?: true
+}
+
+/** Tests whether a snapshot can be restored, without touching the cluster. It makes the same checks as a restore. */
+export function snapshotTest(word: string | undefined, options: SnapshotTestOptions): Promise<ExitCode> {
+  return toExitCode(options, () =>
+    withGiven(word, options, ({ file, name }) =>
+      withSession({ command: 'snapshot test' }, options, async (session) => {
+        const seen = await seeHosts(session)
+        if (file === undefined) await testBackup(session, seen, { name, clusterId: options.clusterId })
+        else await testGiven(session, file)
+        tellV2Keys(session, seen)
+        return exitCode.done
+      }),
+    ),
+  )
+}
+
+async function testGiven(session: Session, { from, snapshot }: Source): Promise<void> {
+  refuse(session, await checkRestore(session, { ...snapshot, file: from }, 'test'))
+  session.emit({ type: 'note', message: await withUpload(session, snapshot, (tested) => testRestore(session, tested)) })
+}
+
+/** The controller reads the release and the authentication from a copy, which is deleted afterwards. */
+async function testBackup(
+  session: Session,
+  seen: ObservedState,
+  choice: { name: string | undefined; clusterId: string | undefined },
+): Promise<void> {
+  const { cluster, emit } = session
+  const presentId = reachedHosts(seen).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
+  const backup = await chooseBackup(session, { ...choice, presentId })
+  const { name, host, suspect } = backup
+  const local = join(snapshotFolder(cluster), `${name}.test-${randomBytes(4).toString('hex')}.db`)
+  try {
+    const snapshot = snapshotToRestore(await fetchBackup(session, backup, local), {})
+    refuse(session, await checkRestore(session, { ...snapshot, file: name }, 'test'))
+    emit({ type: 'note', message: await testRestore(session, { host, path: pathOf(cluster, backup), local }) })
+  } finally {
+    rmSync(local, { force: true })
+  }
+  if (suspect !== null)
+    throw new DeployError({
+      host,
+      message: `${name} can be restored, but may have damaged data: ${suspect}`,
+      next: 'use another backup: etcd-deploy backup list',
+    })
+}

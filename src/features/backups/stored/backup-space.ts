@@ -1,0 +1,54 @@
+import { warningOn, type Problem } from '../../../engine/problem.ts'
+import type { Backup } from '../../../inventory/model.ts'
+import { bytesText } from '../../../ui/units.ts'
+import type { Session } from '../../../session/session.ts'
+import type { ListedHost } from './backup-model.ts'
+import { listingWarnings, readBackupHosts } from './read-backups.ts'
+
+/** For `plan` and `check`: compares the backups that `keep` asks for with the disk of each host. */
+export async function checkBackupSpace(
+  session: Pick<Session, 'cluster' | 'connections' | 'signal'>,
+): Promise<Problem[]> {
+  const { backup } = session.cluster
+  if (backup === undefined) return []
+  const hosts = await readBackupHosts(session)
+  return [...listingWarnings(hosts), ...hosts.flatMap((host) => ('disk' in host ? keepProblems(backup, host) : []))]
+}
+
+export function keepProblems({ keep, directory }: Backup, listed: ListedHost): Problem[] {
+  const { freeBytes, reserveBytes, databaseBytes, isShared } = listed.disk
+  const count = keep.last + keep.daily + keep.weekly
+  const roomBytes = Math.max(0, freeBytes + usedBytes(listed) - reserveBytes)
+  // One more exists while it is saved.
+  if (roomBytes >= (count + 1) * databaseBytes && roomBytes > 0) return []
+  const fitting = Math.min(count - 1, Math.floor(roomBytes / Math.max(1, databaseBytes)))
+  const beside = isShared ? ` beside the ${bytesText(reserveBytes)} that stay free for etcd` : ''
+  return [
+    warningOn(listed.host, {
+      message: `backup.keep asks for up to ${count} backups of ${bytesText(databaseBytes)}, but ${directory} has room for ${fitting}${beside}`,
+      next: moreRoom,
+    }),
+  ]
+}
+
+/** For `status`: the next backup does not fit unless older ones are given up. */
+export function lowSpaceProblems({ directory }: Backup, listed: ListedHost): Problem[] {
+  const { freeBytes, reserveBytes, databaseBytes, isShared } = listed.disk
+  if (freeBytes >= reserveBytes + databaseBytes) return []
+  const disk = isShared ? `the disk of etcd's data and the backups` : 'the disk of the backups'
+  const needs = isShared ? 'etcd and the next backup need' : 'the next backup needs'
+  const used = `the backups in ${directory} take ${bytesText(usedBytes(listed))}`
+  return [
+    warningOn(listed.host, {
+      message: `only ${bytesText(freeBytes)} are free on ${disk}, and ${needs} ${bytesText(reserveBytes + databaseBytes)}; ${used}`,
+      next: [moreRoom, `to give up the oldest backups now: etcd-deploy backup now --on ${listed.host}`],
+    }),
+  ]
+}
+
+const moreRoom =
+  'make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: etcd-deploy up'
+
+function usedBytes({ backups }: ListedHost): number {
+  return backups.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+}

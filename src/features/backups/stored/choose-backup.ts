@@ -1,0 +1,90 @@
+import { holdDays } from '../job/texts.ts'
+import { warningOn, type Problem } from '../../../engine/problem.ts'
+import type { BackupJson } from './backup-model.ts'
+import { withDrops } from './key-drop.ts'
+import { clockToleranceMs } from './parse-backups.ts'
+
+/** Sorts backups: the cluster with the latest one first. Within a cluster the revision decides, because a clock may have been wrong. */
+export function newestFirst(backups: readonly BackupJson[]): BackupJson[] {
+  const byDate = backups.toSorted(
+    (a, b) => Number(a.isFutureDated) - Number(b.isFutureDated) || b.time.localeCompare(a.time),
+  )
+  return [...Map.groupBy(byDate, ({ clusterId }) => clusterId).values()].flatMap((own) =>
+    withDrops(own.toSorted((a, b) => b.revision - a.revision)),
+  )
+}
+
+/** The newest backup that is not suspect. Without an ID, of the cluster with the latest backup. `backups`: the newest first. */
+export function newestGood(backups: readonly BackupJson[], clusterId = backups[0]?.clusterId): BackupJson | undefined {
+  return backups.find((backup) => backup.clusterId === clusterId && backup.suspect === null)
+}
+
+/** The warnings that a user must see before restoring this backup. `all`: the newest first. */
+export function backupRemarks(chosen: BackupJson, all: readonly BackupJson[]): Problem[] {
+  const own = all.filter(({ clusterId }) => clusterId === chosen.clusterId)
+  const place = own.findIndex(({ name }) => name === chosen.name)
+  const skipped = own.slice(0, place).filter(({ suspect, revision }) => suspect !== null && revision > chosen.revision)
+  return [
+    ...doubtsAbout(chosen),
+    ...skipped.map(({ host, name, revision, suspect }) =>
+      warningOn(host, {
+        message: `${name} has newer data (revision ${revision}), but is suspect: ${suspect}`,
+        next: `to use it anyway, run the same command with ${name} instead of --latest, or recover with --from ${name}`,
+      }),
+    ),
+    ...misdated(chosen, own),
+    ...recentDrop(chosen, own.slice(place + 1)),
+  ]
+}
+
+export function doubtsAbout({
+  host,
+  name,
+  suspect,
+  notChecked,
+  savedDuringCorrupt,
+  lacksV2Keys,
+}: BackupJson): Problem[] {
+  const doubts = [
+    suspect !== null && `is suspect: ${suspect}`,
+    suspect === null && savedDuringCorrupt && 'was saved during the alarm CORRUPT, but two members had its data',
+    notChecked !== null && `was not fully checked: ${notChecked}`,
+    lacksV2Keys && 'lacks the keys of the v2 API that the cluster had: they are in no snapshot or backup',
+  ]
+  return doubts.flatMap((doubt) => (doubt === false ? [] : warningOn(host, { message: `${name} ${doubt}` })))
+}
+
+/** A date that was in the future still misleads after it has passed. */
+function misdated(chosen: BackupJson, own: readonly BackupJson[]): Problem[] {
+  const isLater = ({ time, revision }: BackupJson): boolean =>
+    revision < chosen.revision && Date.parse(time) > Date.parse(chosen.time) + clockToleranceMs
+  const wrong = own.filter((backup) => backup.isFutureDated || isLater(backup))
+  return [...Map.groupBy(wrong, ({ host }) => host)].flatMap(([host, [first]]) => {
+    if (first === undefined) return []
+    const date = first.isFutureDated ? 'a date in the future' : `a later date than ${chosen.name}, but older data`
+    return warningOn(host, {
+      message: `${first.name} has ${date}; its revision, ${first.revision}, decides how new it is`,
+      next: 'check the clocks: etcd-deploy exec -- date -u',
+    })
+  })
+}
+
+function recentDrop(chosen: BackupJson, older: readonly BackupJson[]): Problem[] {
+  const since = Math.min(Date.now(), Date.parse(chosen.time)) - holdDays * 86_400_000
+  // A host may have marked a backup that is older than the last one of another host with the same drop.
+  const before = older.find(
+    ({ drop, suspect, revision }) =>
+      drop !== null && suspect === null && revision < chosen.revision && Date.parse(drop.time) >= since,
+  )
+  if (before === undefined) return []
+  const { host, name, keys, revision, drop } = before
+  return [
+    warningOn(host, {
+      message: `the number of keys dropped from ${keys} to ${drop?.keys} before ${chosen.name} was saved; the last backup before the drop is ${name}`,
+      next: [
+        `if the keys were deleted by mistake, restore that one: etcd-deploy snapshot restore ${name}, with --replace if the cluster exists`,
+        `until its next compaction, a running cluster still has them: etcdctl get PREFIX --prefix --rev ${revision}`,
+      ],
+    }),
+  ]
+}

@@ -1,0 +1,27 @@
+# Prints the state of the disk and of the two units, then the description of each backup. Arguments: the directory of the backups, those of the
+# data and of the log, the name of the service.
+
+# shellcheck disable=SC2034 # backup-space.sh uses them
+directory=$1 data=$2 wal=$3 service=$4
+. ../../../observe/disk/existing-part.sh
+. ../job/space.sh
+
+disk=$(existing_part "$directory") data_size=$(database_size)
+[ -e "$data" ] || data=$(existing_part "$data")
+printf '%s\n' "free=$(free_in "$disk")" "database=$data_size" "reserve=$(reserve_in "$disk" "$data_size")"
+if shares_disk "$disk"; then echo shared=yes; fi
+for unit in backup backup-test; do
+  [ "$(systemctl show "$service-$unit.service" -p ActiveState)" = ActiveState=failed ] || continue
+  cause=$(journalctl -u "$service-$unit.service" -n 8 --no-pager -o cat | sed -n 's/^\(backup failed\|test failed\|cannot test\): //p' | tail -n 1)
+  echo "$unit=${cause:-see its journal}"
+done
+
+[ -e "$directory" ] || exit 0
+# A pattern would find nothing in a directory that cannot be read.
+ls -R -- "$directory/" >/dev/null
+for info in "$directory"/*/*.info; do
+  [ -e "${info%.info}.db" ] || continue
+  printf '\ninfo=%s\n' "$info"
+  # The job may have removed it meanwhile.
+  cat "$info" || [ ! -e "$info" ]
+done

@@ -1,0 +1,15 @@
+# Installs the test in a directory of its own, and runs it. Arguments: that directory, the file to test, the KiB that the upload and its test need.
+
+# shellcheck disable=SC2086 # $limits is a command
+. ../job/space.sh
+rm -rf -- "$1"; mkdir -m 700 -- "$1"
+trap 'rm -rf -- "$1"' EXIT
+trap 'exit 1' HUP INT TERM
+# The upload must not fill a disk that the member uses.
+available=$(free_in "$1")
+[ "$available" -ge "$3" ] || { echo "cannot test: $((available / 1024)) MiB free for $1, $(($3 / 1024)) MiB needed" >&2; exit 1; }
+install_files
+# With systemd's limits where it has them: the member needs the memory more than this test.
+limits=''
+if systemd-run --quiet --scope -p MemoryMax=50% true 2>/dev/null; then limits='systemd-run --quiet --scope -p MemoryMax=50%'; fi
+$limits sh "$1/test.sh" "$1/settings" "$2"

@@ -1,0 +1,126 @@
+import { programSettings, restoreTest, assignments } from '../job/texts.ts'
+import { bytesContent } from '../../../desired/file.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { task } from '../../../engine/task.ts'
+import { DeployError } from '../../../base/errors.ts'
+import { keysHashOf } from '../../../etcd/snapshot-hash.ts'
+import { minorSeries } from '../../../etcd/versions.ts'
+import type { FilePut, RunResult } from '../../../host/host.ts'
+import { backdated } from '../../../pki/backdated.ts'
+import { makeCa } from '../../../pki/ca.ts'
+import { makeLeaf } from '../../../pki/leaf.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { missingPrograms } from '../../../session/missing-programs.ts'
+import type { Session } from '../../../session/session.ts'
+
+/** A file on the host, or one to upload. `local` is a copy of the file on the controller, which makes the test independent of its description. */
+export type Tested = { host: string; path: string; local?: string } | { host: string; upload: FilePut['content'] }
+
+/** The host cannot run the test or compare the keys. The file may be good. */
+class CannotTest extends DeployError {}
+
+/** Restores a snapshot into a throwaway etcd on a host, and compares all keys and values. Returns the result in words. */
+export async function testRestore(session: Session, tested: Tested): Promise<string> {
+  const { host } = tested
+  const what = `test the restore on ${host}`
+  const tried = 'restore it into a new etcd on this host'
+  const cannotTest = (cause: string): CannotTest =>
+    new CannotTest({
+      host,
+      message: `the snapshot was not tested, and may be good: ${cause}`,
+      tried,
+      next: 'fix that, then run the same command again; a restore does not need this test',
+    })
+  return task(session.emit, { id: 'restore-test', what }, async () => {
+    const { blocks, stderr } = await runTest(session, tested, what).catch((error: unknown) => {
+      throw session.signal.aborted || !(error instanceof DeployError) ? error : cannotTest(error.message)
+    })
+    const [block] = blocks
+    const result = /^tested .*/m.exec(block?.stdout ?? '')?.[0]
+    if (block?.code === 0 && result !== undefined) return result
+    const cause = /^(?:test failed|cannot test): (.*)/m.exec(stderr)?.[1] ?? stderr.trim()
+    if (block?.code !== badFile) throw cannotTest(cause)
+    throw new DeployError({
+      host,
+      message: 'the snapshot could not be restored in a test',
+      tried,
+      answered: cause,
+      next: 'the file is bad; use another backup: etcd-deploy backup list',
+    })
+  })
+}
+
+/** Throws only for a bad file: a host that cannot test must not keep a cluster from coming back. */
+export async function testBeforeRestore(session: Session, tested: Tested): Promise<void> {
+  try {
+    session.emit({ type: 'note', message: await testRestore(session, tested) })
+  } catch (error) {
+    if (!(error instanceof CannotTest)) throw error
+    session.emit({ type: 'warning', host: error.host, message: error.message })
+  }
+}
+
+/** The exit code of backup-test.sh. */
+const badFile = 65
+
+async function runTest(session: Session, tested: Tested, what: string): Promise<RunResult> {
+  const { cluster, connections, signal } = session
+  const { host } = tested
+  const programs = await missingPrograms(session, host, folder)
+  const paths = Object.fromEntries(programs.map(({ path }) => [path.slice(folder.length + 1), path]))
+  const ofBackups = 'path' in tested ? { directory: cluster.backup?.directory ?? '' } : {}
+  const settings = { ...paths, ...certificatePaths, ...ofBackups, ...reference(tested) }
+  const files = [
+    secret('test.sh', restoreTest(cluster)),
+    secret('settings', programSettings(cluster) + assignments(settings)),
+    ...(await certificates()),
+    ...programs,
+  ]
+  if ('upload' in tested) files.push({ ...secret('snapshot.db', ''), content: tested.upload })
+  const uploadedKiB = 'upload' in tested && tested.upload.kind === 'file' ? tested.upload.size / 1024 : undefined
+  const neededKiB = uploadedKiB === undefined ? 0 : Math.ceil(3 * uploadedKiB) + 256 * 1024
+  const args = [folder, 'path' in tested ? tested.path : `${folder}/snapshot.db`, String(neededKiB)]
+  // The script has its own limits, which grow with the file.
+  return hostOf(connections, host).run([{ text: run, args, files }], { what, signal, timeoutMs: 24 * 3_600_000 })
+}
+
+/** The facts about the file with which the host compares the restored data. */
+function reference(tested: Tested): Record<string, string> {
+  const local = 'path' in tested ? tested.local : tested.upload.kind === 'file' ? tested.upload.path : undefined
+  const found = local === undefined ? undefined : keysHashOf(local)
+  if (found === undefined) return {}
+  const { hash, clusterVersion } = found
+  return { file_hash: String(hash), file_release: clusterVersion === null ? '' : minorSeries(clusterVersion) }
+}
+
+/** On a disk, because a snapshot can be larger than the memory, and not in /var/tmp, from which some hosts run no programs. */
+const folder = '/var/lib/etcd-deploy-test'
+
+function secret(name: string, text: string): FilePut {
+  const content = bytesContent(Buffer.from(text))
+  return { path: `${folder}/${name}`, mode: 0o600, owner: 'root', group: 'root', content }
+}
+
+/** With them, only this test can read the data, also if the cluster has no TLS. `root` is the user that etcd's authentication always has. */
+async function certificates(): Promise<FilePut[]> {
+  const common = { key: 'ecdsa-p256', subject: {}, notBefore: backdated(Date.now()) } as const
+  const ca = await makeCa({ ...common, cluster: 'test', generation: 1, years: 1 })
+  const names = { dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] }
+  const leaf = await makeLeaf(ca, { ...common, ...names, kind: 'server', cn: 'root', days: 30 })
+  return [
+    secret('ca.crt', ca.certificate.pem),
+    secret('test.crt', leaf.certificate.pem),
+    secret('test.key', leaf.key.reveal()),
+  ]
+}
+
+const [certificate, key] = [`${folder}/test.crt`, `${folder}/test.key`]
+const certificatePaths = {
+  cert: certificate,
+  key,
+  server_cert: certificate,
+  server_key: key,
+  client_ca: `${folder}/ca.crt`,
+}
+
+const run = shellFile(import.meta.url, './run-test.sh')

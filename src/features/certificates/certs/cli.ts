@@ -1,0 +1,96 @@
+import { Option, type Command } from 'commander'
+import type { ExitCode } from '../../../base/errors.ts'
+import { revocationReasons } from '../../../pki/revocation-reasons.ts'
+import type { ExportOptions } from './export.ts'
+import type { ImportOptions } from './import-ca.ts'
+import type { IssueOptions } from './issue.ts'
+import type { ListOptions } from './list.ts'
+import type { RevokeOptions } from './revoke.ts'
+import { acceptNewHostKeys, basic, verbose, withFile } from '../../../cli/command-options.ts'
+
+export function addCerts(root: Command, end: (code: ExitCode) => void): void {
+  const certs = root
+    .command('certs')
+    .description('list, issue, export and revoke certificates; import a CA')
+    .exitOverride()
+
+  basic(certs.command('list'), ['certs list', 'certs list prod.ts --json', 'certs list --local --max-days 30'])
+    .description('list every certificate in pki/, on the disks of the hosts, and presented by the members')
+    .argument('[inventory]', 'inventory file')
+    .option('--json', 'print one JSON object')
+    .option('--all', 'include replaced certificates')
+    .option('--local', 'list only the certificates in pki/, without connecting to the hosts')
+    .option('-v, --verbose', verbose)
+    .option('--accept-new-host-keys', acceptNewHostKeys)
+    .option('--max-days <days>', 'exit with code 4 if a certificate in use expires within this number of days')
+    .action(async (file: string | undefined, options: ListOptions) =>
+      end(await (await import('./list.ts')).certsList(withFile(options, file))),
+    )
+
+  basic(certs.command('issue'), [
+    'certs issue apiserver --out /etc/kubernetes/pki/etcd-client',
+    'certs issue backup --cn backup --org ops --days 90',
+  ])
+    .description('issue or renew a client certificate, and write ca.crt, NAME.crt and NAME.key')
+    .argument('<name>', 'name of the client; its settings under tls.clients in the inventory apply')
+    .option('--cn <name>', 'common name, which is the etcd user if authentication is enabled (default: NAME)')
+    .option('--org <name>', 'organization')
+    .option('--san <names>', 'DNS names and IP addresses, separated by commas', commas)
+    .option('--days <days>', 'days until it expires (default: tls.leafDays of the inventory)')
+    .option('--out <dir>', 'directory for the files (default: ./NAME)')
+    .action(async (name: string, options: IssueOptions) =>
+      end(await (await import('./issue.ts')).certsIssue(name, options)),
+    )
+
+  basic(certs.command('export'), [
+    'certs export apiserver --format secret | kubectl apply -n kube-system -f -',
+    'certs export backup --format p12 --out backup.p12',
+  ])
+    .description('export an issued client certificate as PEM files, PKCS#12 or a Kubernetes Secret')
+    .argument('<name>', 'name of the client')
+    .addOption(new Option('--format <format>', 'output format').choices(['pem', 'p12', 'secret']).makeOptionMandatory())
+    .option('--out <path>', 'directory (pem, default ./NAME) or file (p12, default ./NAME.p12; secret, default stdout)')
+    .option('--password-env <variable>', 'environment variable with the password of the PKCS#12 file')
+    .option('--password-file <file>', 'file with this password; if neither option is given, the command asks for it')
+    .action(async (name: string, options: ExportOptions) =>
+      end(await (await import('./export.ts')).certsExport(name, options)),
+    )
+
+  basic(certs.command('revoke'), ['certs revoke backup --reason keyCompromise', 'certs revoke 5F2A…'])
+    .description('revoke a certificate; members then reject it for new connections')
+    .argument('<name-or-serial>', 'name of a client or member, or the serial number of one certificate')
+    .addOption(
+      new Option('--reason <reason>', 'reason in the revocation list')
+        .choices(Object.keys(revocationReasons))
+        .default('unspecified'),
+    )
+    .option('--json', 'print JSON, one object in each line')
+    .option('-v, --verbose', verbose)
+    .option('--accept-new-host-keys', acceptNewHostKeys)
+    .action(async (what: string, options: RevokeOptions) =>
+      end(await (await import('./revoke.ts')).certsRevoke(what, options)),
+    )
+
+  basic(certs.command('import-ca'), [
+    'certs import-ca --cert /etc/etcd/pki/ca.crt --key /etc/etcd/pki/ca.key',
+    'certs import-ca prod.ts --p12 ca.p12 --passphrase-file ca.pass',
+  ])
+    .description('import an existing CA, before the first up or for rotate-certs --ca --to imported')
+    .argument('[inventory]', 'inventory file')
+    .option('--cert <file>', 'certificate of the CA, PEM or DER')
+    .option('--key <file>', 'its private key, PEM')
+    .option('--p12 <file>', 'PKCS#12 file with the certificate and the key')
+    .option('--crl <file>', 'its revocation list, so that revoked certificates stay revoked')
+    .option('--passphrase-env <variable>', 'environment variable with the passphrase of the key')
+    .option(
+      '--passphrase-file <file>',
+      'file with this passphrase; if neither option is given, the command asks for it if the key is encrypted',
+    )
+    .action(async (file: string | undefined, options: ImportOptions) =>
+      end(await (await import('./import-ca.ts')).certsImportCa(withFile(options, file))),
+    )
+}
+
+function commas(text: string): string[] {
+  return text.split(',').map((name) => name.trim())
+}

@@ -1,0 +1,86 @@
+import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { isSameCa, signedBy } from '../../../pki/certificate.ts'
+import { readForeignCa, readForeignCrl, type CaSource } from '../../../pki/read-foreign-ca.ts'
+import { crlTimes } from '../../../pki/crl-times.ts'
+import { namesLeftOut, refuseUnfitCa } from '../../../desired/ca-limits.ts'
+import { createPkiFrom } from '../../../pki/open.ts'
+import { pkiPassphrase } from '../../../session/secrets.ts'
+import { secretOption } from './options.ts'
+import { withLocalSession } from '../../../session/local-session.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+
+export interface ImportOptions extends CommonOptions {
+  cert?: string
+  key?: string
+  p12?: string
+  crl?: string
+  passphraseEnv?: string
+  passphraseFile?: string
+}
+
+export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
+  return withLocalSession(options, async (session) => {
+    const { cluster, tell, store } = session
+    const source = sourceOf(options)
+    const now = new Date()
+    const file = 'p12' in source ? source.p12 : source.key
+    const flags = { flag: '--passphrase', env: options.passphraseEnv, file: options.passphraseFile } as const
+    const ca = await readForeignCa(source, now, async () =>
+      secretOption(session, flags, { label: `passphrase of ${file}` }),
+    )
+    const { fingerprint } = ca.certificate
+    const isKnown = store?.authorities.some(({ certificate }) => certificate.fingerprint === fingerprint) === true
+    // The cluster may already use a known CA.
+    if (!isKnown) refuseUnfitCa(cluster, ca.certificate)
+    const leftOut = namesLeftOut(cluster, ca.certificate)
+    if (leftOut.length > 0)
+      tell(
+        `the CA does not allow ${leftOut.join(', ')}: certificates of members omit these names, which etcd does not need`,
+      )
+    if (!signedBy(ca.certificate, ca.certificate))
+      tell(
+        `members and clients will trust "${ca.certificate.subject}" itself, but no other CA of "${ca.certificate.issuer}"`,
+      )
+    const revoked = options.crl === undefined ? [] : await readForeignCrl(options.crl, ca.certificate)
+    const times = crlTimes(cluster, now)
+    const subject = ca.certificate.subject
+    if (store === undefined) {
+      await createPkiFrom(cluster.pki.dir, cluster.name, { ca, revoked }, times, pkiPassphrase(session))
+      tell(`${cluster.pki.dir}: imported the CA "${subject}"; etcd-deploy up will issue certificates from it`)
+      return exitCode.done
+    }
+    const previous = store.authorities.find(({ certificate }) => isSameCa(certificate, ca.certificate))?.certificate
+    const generation = await store.importCa(ca)
+    if (revoked.length > 0) await store.revoke(revoked, times)
+    if (previous !== undefined && previous.notAfter < ca.certificate.notAfter && store.trusted.includes(generation)) {
+      const until = ca.certificate.notAfter.toISOString().slice(0, 10)
+      // Members read the CA only when they start. With the expired one, they would not let a single restarted member connect again.
+      const install =
+        previous.notAfter <= now
+          ? 'The old certificate has expired, so restart all members together: etcd-deploy stop, then etcd-deploy up'
+          : 'All certificates stay valid. To install it on the hosts, one member at a time: etcd-deploy up'
+      tell(`${cluster.pki.dir}: renewed the CA "${subject}" until ${until}. ${install}`)
+      return exitCode.done
+    }
+    tell(
+      generation === store.generation
+        ? `the cluster already uses the CA "${subject}"`
+        : `${cluster.pki.dir}: imported the CA "${subject}"; to switch to it: etcd-deploy rotate-certs --ca --to imported`,
+    )
+    return exitCode.done
+  })
+}
+
+function sourceOf({ cert, key, p12 }: ImportOptions): CaSource {
+  if (p12 !== undefined && cert === undefined && key === undefined) return { p12 }
+  if (p12 === undefined && cert !== undefined && key !== undefined) return { cert, key }
+  throw usageError(
+    'name one CA: either --cert FILE and --key FILE, or --p12 FILE',
+    cert !== undefined && p12 === undefined
+      ? [
+          'etcd-deploy signs the certificates of members itself, and needs the key of the CA for that',
+          'if your company gives its key to no one, ask it for an issuing CA for etcd alone, with the key; or import none: etcd-deploy up creates a CA',
+        ]
+      : [],
+  )
+}

@@ -1,0 +1,41 @@
+import { resolve } from 'node:path'
+
+import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { subjectProblem } from '../../../inventory/names.ts'
+import { issueClient } from '../issue-client.ts'
+import { withLocalSession } from '../../../session/local-session.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import { daysOption } from './options.ts'
+
+export interface IssueOptions extends CommonOptions {
+  cn?: string
+  org?: string
+  san?: string[]
+  days?: string
+  out?: string
+}
+
+export function certsIssue(name: string, options: IssueOptions): Promise<ExitCode> {
+  return withLocalSession(options, async (session) => {
+    refuseName(name)
+    const days = daysOption(options.days, '--days', 1)
+    const { cn, org, san } = options
+    refuseSubject({ '--cn': cn, '--org': org })
+    const wishes = { ...(cn && { cn }), ...(org && { org }), ...(san && { san }), ...(days && { days }) }
+    await issueClient(session, name, wishes, resolve(options.out ?? name))
+    return exitCode.done
+  })
+}
+
+function refuseSubject(given: Record<string, string | undefined>): void {
+  for (const [option, text] of Object.entries(given)) {
+    const problem = text === undefined ? undefined : subjectProblem(64)(text)
+    if (problem !== undefined) throw usageError(`${option} ${problem}`)
+  }
+}
+
+/** The name becomes part of file names, and other commands find the certificate by it. */
+function refuseName(name: string): void {
+  if (/^[A-Za-z0-9][\w.@:-]{0,62}$/.test(name) && name !== 'ca') return
+  throw usageError(`${name} is not a valid client name: use at most 63 letters, digits and . _ - @ :, and not "ca"`)
+}

@@ -1,0 +1,126 @@
+import type { CertificateEntry } from './entry.ts'
+import { certificateEntries } from './entries.ts'
+import { dueEntries, listJson } from './list-json.ts'
+import { seeCertificates, type CertificatesSeen } from './observe-certificates.ts'
+import { exitCode, type ExitCode } from '../../../base/errors.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { openPki } from '../../../pki/open.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { daysLeft } from '../../../pki/reissue.ts'
+import { colorsOf, type Colors } from '../../../ui/colors.ts'
+import { table, type Cell } from '../../../ui/table.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { daysOption } from './options.ts'
+import { needStore, withLocalSession } from '../../../session/local-session.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+
+export interface ListOptions extends CommonOptions {
+  all?: true
+  maxDays?: string
+  /** Reads only `pki/`, and connects to no host. */
+  local?: true
+}
+
+export function certsList(options: ListOptions): Promise<ExitCode> {
+  if (options.local === true) {
+    return withLocalSession(options, async (session) =>
+      list(session.cluster, needStore(session), options, { seen: [], notSeen: [] }, (text) =>
+        process.stdout.write(text),
+      ),
+    )
+  }
+  const work = async (session: Session): Promise<ExitCode> => {
+    const { cluster } = session
+    const store = needStore({ cluster, store: await openPki(cluster.pki.dir, cluster.name) })
+    return list(cluster, store, options, await seeCertificates(session, store), session.answer)
+  }
+  return withSession({ command: 'certs list', stdout: 'answer' }, options, work)
+}
+
+async function list(
+  cluster: Cluster,
+  store: PkiStore,
+  options: ListOptions,
+  { seen, notSeen }: CertificatesSeen,
+  answer: (text: string) => void,
+): Promise<ExitCode> {
+  const maxDays = daysOption(options.maxDays, '--max-days', 0)
+  const issued = options.all === true ? store.issued.map((leaf) => store.load(leaf)) : []
+  const entries = certificateEntries(store, seen, issued)
+  const now = new Date()
+  const due = maxDays === undefined ? [] : dueEntries(entries, maxDays, now)
+  const { stdout } = process
+  if (options.json === true)
+    answer(`${JSON.stringify(listJson(cluster.name, store, entries, due, { now, notSeen }))}\n`)
+  else {
+    const colors = await colorsOf('stdout')
+    const lines = notSeen.map(
+      ({ host, what, why }) => `${colors.dim('–')} ${host}: could not read ${what}: ${cleanLine(why)}`,
+    )
+    const text = listText(entries, due, { now, colors, columns: stdout.columns ?? Infinity })
+    answer([text, ...lines, ''].join('\n'))
+  }
+  return due.length > 0 ? exitCode.differs : exitCode.done
+}
+
+interface Shown {
+  now: Date
+  colors: Colors
+  columns: number
+}
+
+/** In a pipe, each certificate is one line, for grep. The names come last, because a long list would widen every line. */
+const columns = [
+  { title: 'certificate' },
+  { title: 'state' },
+  { title: 'CA', align: 'right' as const },
+  { title: 'subject' },
+  { title: 'key' },
+  { title: 'valid from' },
+  { title: 'until' },
+  { title: 'days left', align: 'right' as const },
+  { title: 'serial' },
+  { title: 'on hosts' },
+  { title: 'names' },
+]
+
+function listText(entries: readonly CertificateEntry[], due: readonly CertificateEntry[], shown: Shown): string {
+  const { colors } = shown
+  const rows = entries.map((entry) => row(entry, due.includes(entry), shown))
+  const mismatches = entries.flatMap((entry) =>
+    entry.mismatches.map((line) => `${colors.yellow('!')} ${cleanLine(`${titleOf(entry)}: ${line}`)}`),
+  )
+  return [table(columns, rows, { colors, maxWidth: shown.columns }), ...mismatches].join('\n')
+}
+
+function row(entry: CertificateEntry, due: boolean, { now, colors }: Shown): Cell[] {
+  const certificate = entry.inPki ?? entry.seen[0]?.certificate
+  if (certificate === undefined) return [titleOf(entry), entry.state]
+  const { subject, key, notBefore, notAfter, serial, dnsNames, ipAddresses } = certificate
+  const left = String(daysLeft(certificate, now))
+  return [
+    titleOf(entry),
+    entry.state,
+    entry.generation === undefined ? '' : String(entry.generation),
+    subject,
+    key,
+    notBefore.toISOString().slice(0, 10),
+    notAfter.toISOString().slice(0, 10),
+    due ? { text: left, style: colors.red } : left,
+    serial,
+    onHostsText(entry),
+    [...dnsNames, ...ipAddresses].join(' '),
+  ]
+}
+
+/** For a certificate of a member: whether it is on the disk, and whether it is served. For others: the number of hosts that have it. */
+function onHostsText({ use, seen }: CertificateEntry): string {
+  if (use === 'server' || use === 'peer') return [...new Set(seen.map(({ where }) => where))].join(', ')
+  const hosts = new Set(seen.map(({ host }) => host)).size
+  return hosts === 0 ? '' : String(hosts)
+}
+
+function titleOf({ use, name }: CertificateEntry): string {
+  return use === 'CA' ? `CA ${name}`.trim() : `${name} ${use}`
+}

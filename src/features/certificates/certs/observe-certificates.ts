@@ -1,0 +1,80 @@
+import { layoutOf } from '../../../etcd/layout.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { readCertificates, type Certificate } from '../../../pki/certificate.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { adminName } from '../../../desired/certificate-requests.ts'
+import { memberLeafName } from '../../../desired/certificate-names.ts'
+import { seeHosts, type SeeContext } from '../../../observe/hosts.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { seeWires, type WireSeen } from '../../../observe/network/tls-endpoints.ts'
+import type { SeenCertificate } from './entry.ts'
+
+export interface CertificatesSeen {
+  seen: SeenCertificate[]
+  /** Certificates that could not be read, and why. */
+  notSeen: { host: string; what: string; why: string }[]
+}
+
+/** Reads the certificates on the hosts' disks, and those that the members serve in TLS handshakes. */
+export async function seeCertificates(context: SeeContext, store: PkiStore): Promise<CertificatesSeen> {
+  const { cluster } = context
+  const [seen, wires] = await Promise.all([
+    seeHosts(context),
+    cluster.tls.mode === 'off' ? new Map() : seeWires(context, store.leaf(adminName, 'client'), 'metrics'),
+  ])
+  return certificatesSeen(cluster, seen, wires)
+}
+
+export function certificatesSeen(
+  cluster: Cluster,
+  { hosts }: ObservedState,
+  wires: ReadonlyMap<string, WireSeen>,
+): CertificatesSeen {
+  const found: CertificatesSeen = { seen: [], notSeen: [] }
+  for (const { name: host } of cluster.nodes) {
+    const on = hosts.get(host)
+    if (on?.kind === 'reached') {
+      found.seen.push(...onDisk(cluster, host, (path) => on.files.get(path)?.text))
+    } else found.notSeen.push({ host, what: 'its files', why: on?.error.message ?? 'no connection was made' })
+    const wire = wires.get(host)
+    for (const use of ['server', 'peer'] as const) {
+      const served = wire?.[use]
+      const name = memberLeafName(cluster, host)
+      if (served?.kind === 'served')
+        found.seen.push({ host, where: 'served', use, name, certificate: served.certificate })
+      else if (served !== undefined)
+        found.notSeen.push({ host, what: `the ${use} certificate that it serves`, why: served.why })
+    }
+  }
+  return found
+}
+
+function onDisk(cluster: Cluster, host: string, textOf: (path: string) => string | undefined): SeenCertificate[] {
+  const at = layoutOf(cluster)
+  const member = memberLeafName(cluster, host)
+  const bundles = { 'client-ca.crt': at.clientCa, 'peer-ca.crt': at.peerCa, 'admin ca.crt': at.adminCa }
+  const leaves = [
+    { use: 'server', name: member, path: at.serverCert },
+    { use: 'peer', name: member, path: at.peerCert },
+    { use: 'client', name: adminName, path: at.adminCert },
+  ] as const
+  return [
+    ...Object.entries(bundles).flatMap(([name, path]) =>
+      certificatesIn(textOf(path)).map((certificate) => ({ use: 'CA' as const, name, certificate })),
+    ),
+    ...leaves.flatMap(({ path, ...about }) =>
+      certificatesIn(textOf(path))
+        .slice(0, 1)
+        .map((certificate) => ({ ...about, certificate })),
+    ),
+  ].map((each) => ({ host, where: 'disk', ...each }))
+}
+
+/** Ignores a file without valid certificates: `up` reports it and writes it again. */
+function certificatesIn(text: string | undefined): Certificate[] {
+  try {
+    return readCertificates(text ?? '')
+  } catch {
+    return []
+  }
+}

@@ -1,0 +1,97 @@
+import { refusedError, usageError } from '../../../base/errors.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { ownClient } from '../../../inventory/rules.ts'
+import { nearest } from '../../../base/nearest.ts'
+import { canonicalSerial } from '../../../pki/certificate.ts'
+import type { RevocationReason } from '../../../pki/revocation-reasons.ts'
+import type { IssuedLeaf } from '../../../pki/state.ts'
+import type { CrlTimes, PkiStore } from '../../../pki/store.ts'
+import { memberLeafName, sharedLeafName } from '../../../desired/certificate-names.ts'
+
+/** The effect of a revocation, known before anything is written. */
+export interface RevocationPlan {
+  serials: string[]
+  already: string[]
+  /** Shown before the user confirms. */
+  warnings: string[]
+}
+
+/** `target` is a serial, or the name of a client or member. A name means all its certificates, and a client comes before a member. */
+export function planRevocation(
+  store: PkiStore,
+  cluster: Pick<Cluster, 'nodes' | 'tls'>,
+  target: string,
+): RevocationPlan {
+  const leaves = byName(store, cluster, target) ?? bySerial(store, target)
+  const serials = typeof leaves === 'string' ? [leaves] : leaves.map(({ serial }) => serial)
+  if (typeof leaves !== 'string') refuseOwn(store, leaves)
+  const [already, fresh] = [true, false].map((is) => serials.filter((serial) => store.isRevoked(serial) === is))
+  return {
+    serials: fresh ?? [],
+    already: already ?? [],
+    warnings: typeof leaves === 'string' ? [] : memberWarnings(cluster, leaves, fresh ?? []),
+  }
+}
+
+/** Revokes the certificates in `pki/`, and signs a new revocation list there. The caller installs it on the hosts. */
+export async function revoke(
+  store: PkiStore,
+  { serials }: Pick<RevocationPlan, 'serials'>,
+  reason: RevocationReason,
+  times: CrlTimes,
+): Promise<void> {
+  const revokedAt = times.thisUpdate.toISOString()
+  const revoked = serials.map((serial) => ({ serial, revokedAt, reason }))
+  await store.revoke(revoked, times)
+}
+
+function byName(store: PkiStore, cluster: Pick<Cluster, 'nodes' | 'tls'>, name: string): IssuedLeaf[] | undefined {
+  const clients = store.issued.filter((leaf) => leaf.name === name && leaf.kind === 'client')
+  if (clients.length > 0) return clients
+  const isMember = cluster.nodes.some((node) => node.name === name)
+  const names = [name, ...(isMember ? [memberLeafName(cluster, name)] : [])]
+  const members = store.issued.filter((leaf) => names.includes(leaf.name))
+  return members.length > 0 ? members : undefined
+}
+
+/** Returns the serial itself if it is unknown, but an imported CA may have issued it before its import. */
+function bySerial(store: PkiStore, target: string): IssuedLeaf[] | string {
+  const serial = canonicalSerial(target.replace(/^0x/i, '').replaceAll(':', ''))
+  const leaf = store.issued.find((each) => each.serial === serial)
+  if (leaf !== undefined) return [leaf]
+  const foreign = store.authorities.some(({ imported }) => imported)
+  if (foreign && /^[0-9A-F]{1,40}$/.test(serial)) return serial
+  const close = nearest(target, [...new Set(store.issued.map(({ name }) => name))])
+  throw usageError(
+    `no certificate has the name or serial ${target}`,
+    close === undefined ? 'to list all certificates: etcd-deploy certs list --all' : `did you mean ${close}?`,
+  )
+}
+
+/** Without the certificate of etcdctl on the hosts, etcd-deploy could not observe the members, nor install the revocation list. */
+function refuseOwn(store: PkiStore, leaves: readonly IssuedLeaf[]): void {
+  const inUse = store.trusted.flatMap((ca) => store.leaf(ownClient, 'client', ca)?.serial ?? [])
+  if (!leaves.some(({ serial }) => inUse.includes(serial))) return
+  throw refusedError({
+    message: `etcdctl on the hosts uses the certificate ${ownClient}`,
+    next: 'to replace it first: etcd-deploy rotate-certs --only client; then revoke the old one by its serial',
+  })
+}
+
+function memberWarnings(
+  cluster: Pick<Cluster, 'nodes' | 'tls'>,
+  leaves: readonly IssuedLeaf[],
+  fresh: readonly string[],
+): string[] {
+  const names = new Set(
+    leaves.flatMap(({ name, kind, serial }) => (kind !== 'client' && fresh.includes(serial) ? name : [])),
+  )
+  // No member connects to a removed one.
+  const inUse = [...names].filter((name) => name === sharedLeafName || cluster.nodes.some((node) => node.name === name))
+  return inUse.map((name) =>
+    name === sharedLeafName
+      ? 'all members use this certificate: they could not reconnect to each other. To replace it first: etcd-deploy rotate-certs'
+      : `${name} is a member: the others will reject its connections, but still connect to it. ` +
+        `To remove it from the cluster: etcd-deploy member remove ${name}`,
+  )
+}

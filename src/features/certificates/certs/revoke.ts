@@ -1,0 +1,169 @@
+import { planRevocation, revoke } from './revoke-in-pki.ts'
+import { DeployError, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
+import { crlTimes } from '../../../pki/crl-times.ts'
+import type { RevocationReason } from '../../../pki/revocation-reasons.ts'
+import { needStore, withLocalSession } from '../../../session/local-session.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import type { PkiStore, StoredLeaf } from '../../../pki/store.ts'
+import { adminName } from '../../../desired/certificate-requests.ts'
+import { recordedOperation } from '../../../preflight/operation/unfinished.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import type { Host } from '../../../host/host.ts'
+import { localClientAddress } from '../../../etcd/urls.ts'
+import type { Node } from '../../../inventory/model.ts'
+import { askVersion } from '../../../observe/ask-version.ts'
+import { shakeHands } from '../../../observe/network/tls-handshake.ts'
+import { seeHosts, type SeeContext } from '../../../observe/hosts.ts'
+import { reached, reachedHosts } from '../../../observe/state.ts'
+import type { ClusterChange } from '../../../session/cluster-change.ts'
+import { certificatesBeside } from '../../../session/operation/beside.ts'
+import { refuseEarly } from '../../../session/preflight-run.ts'
+
+export interface RevokeOptions extends CommonOptions {
+  reason: RevocationReason
+}
+
+/** Checks the hosts, revokes in `pki/`, then on every host. If interrupted, the same command resumes. */
+export async function certsRevoke(target: string, options: RevokeOptions): Promise<ExitCode> {
+  let onHosts: (() => Promise<ExitCode>) | undefined
+  const code = await withLocalSession(options, async (local) => {
+    const { cluster, ask, tell, colors } = local
+    const store = needStore(local)
+    const plan = planRevocation(store, cluster, target)
+    for (const serial of plan.already) tell(`already revoked: ${serial}`)
+    for (const warning of plan.warnings) tell(`${colors.yellow('!')} ${warning}`)
+    if (plan.warnings.length > 0 && !(await ask.confirm(`Revoke ${target}?`, '--yes'))) {
+      throw refusedError({ message: 'nothing was revoked' })
+    }
+    const inPki = async (report: (line: string) => void): Promise<void> => {
+      if (plan.serials.length > 0) await revoke(store, plan, options.reason, crlTimes(cluster, new Date()))
+      for (const serial of plan.serials) report(`revoked: ${serial}`)
+    }
+    if (store.formed === undefined) {
+      await inPki(tell)
+      return exitCode.done
+    }
+    // A passphrase must be asked for before the live view begins.
+    if (plan.serials.length > 0) await store.proveKey()
+    // An interrupted run may have revoked some in pki/, but not on the hosts.
+    const serials = [...plan.serials, ...plan.already]
+    const clients = store.issued.filter(({ serial, kind }) => kind === 'client' && serials.includes(serial))
+    onHosts = () =>
+      withSession({ command: 'certs revoke' }, options, async (connected) => {
+        const session = { ...connected, reveal: local.reveal }
+        const change = await checkedChange(session)
+        await inPki(options.json === true ? tell : (message) => session.emit({ type: 'note', message }))
+        return pushRevocationList(session, options, change, { store, revoked: clients.map((leaf) => store.load(leaf)) })
+      })
+    return exitCode.done
+  })
+  return code === exitCode.done && onHosts !== undefined ? onHosts() : code
+}
+
+/** Makes the checks of the run before the revocation. If no host answers, `pki/` gets it all the same, for the next `up`. */
+async function checkedChange(session: Session): Promise<ClusterChange> {
+  const seen = await seeHosts(session)
+  const unfinished = await recordedOperation(session.cluster, seen)
+  const beside = unfinished && (await certificatesBeside(unfinished))
+  const change = { ...beside, may: 'change', withoutUnreachable: true } as const
+  if (reachedHosts(seen).length > 0) await refuseEarly(session, seen, { ...change, recorded: unfinished })
+  return change
+}
+
+/** Installs the revocation list of `pki/` on every host, then verifies that members reject the certificates `revoked`. */
+async function pushRevocationList(
+  session: Session,
+  options: CommonOptions,
+  change: ClusterChange,
+  { store, revoked }: { store: PkiStore; revoked: readonly StoredLeaf[] },
+): Promise<ExitCode> {
+  const { default: playbook } = await import('../../../../playbooks/revoke.ts')
+  const { seen } = await runStages(session, playbook.stages, options, change)
+  if (session.cluster.tls.mode === 'mutual') for (const leaf of revoked) await prove(session, store, leaf)
+  const missing = [...seen.hosts.keys()].filter((name) => reached(seen, name) === undefined)
+  if (missing.length === 0) return exitCode.done
+  throw new DeployError({
+    message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,
+    next: `to install it there later: ${change.operation === undefined ? 'etcd-deploy up' : 'run the same command again'}`,
+  })
+}
+
+async function prove(session: Session, store: PkiStore, leaf: StoredLeaf): Promise<void> {
+  const valid = store.leaf(adminName, 'client')
+  if (valid === undefined) {
+    const message = `could not check that members reject ${leaf.name}: pki/ has no valid certificate to compare with`
+    return session.emit({ type: 'warning', message })
+  }
+  const { refused, admitted, notSeen } = await proveRefused(session, leaf, valid)
+  for (const { host, why } of notSeen)
+    session.emit({ type: 'warning', host, message: `could not check that it rejects ${leaf.name}: ${why}` })
+  if (refused.length > 0)
+    session.emit({
+      type: 'note',
+      message: `verified: ${leaf.name}, serial ${leaf.serial}, is rejected by ${refused.join(', ')}`,
+    })
+  if (admitted.length === 0) return
+  throw new DeployError({
+    message: `${leaf.name} can still connect to ${admitted.join(', ')}, although its certificate is revoked`,
+    tried: `connect with serial ${leaf.serial}`,
+    answered: 'the member accepted the connection',
+    next: [
+      'to see whether members run with the settings of the inventory: etcd-deploy status',
+      'if they do not: etcd-deploy restart',
+    ],
+  })
+}
+
+interface RefusalProof {
+  refused: string[]
+  /** Members that still accept the certificate. */
+  admitted: string[]
+  notSeen: { host: string; why: string }[]
+}
+
+/** Connects to the client port of every member with the revoked certificate, to verify that the member uses the revocation list. */
+async function proveRefused(
+  { cluster, connections, signal }: Omit<SeeContext, 'emit'>,
+  revoked: StoredLeaf,
+  valid: StoredLeaf,
+): Promise<RefusalProof> {
+  const tried = await Promise.all(
+    cluster.nodes.map(async (node) => {
+      const connection = connections.get(node.name)
+      if (connection?.kind !== 'connected') return undefined
+      const within = AbortSignal.any([signal, AbortSignal.timeout(5000)])
+      const answers = (leaf: StoredLeaf): Promise<boolean> => isAnswered(node, connection.host, leaf, within)
+      try {
+        // A member that accepts no certificate at all proves nothing.
+        if (!(await answers(valid))) return { host: node.name, why: 'it does not accept a valid certificate either' }
+        return { host: node.name, refuses: !(await answers(revoked)) }
+      } catch (error) {
+        signal.throwIfAborted()
+        return { host: node.name, why: (error as Error).message }
+      }
+    }),
+  )
+  const seen = tried.filter((each) => each !== undefined)
+  return {
+    refused: seen.flatMap(({ host, refuses }) => (refuses === true ? host : [])),
+    admitted: seen.flatMap(({ host, refuses }) => (refuses === false ? host : [])),
+    notSeen: seen.flatMap(({ host, why }) => (why === undefined ? [] : [{ host, why }])),
+  }
+}
+
+/** Throws if no connection is possible. Waits for an answer, because TLS 1.3 rejects a client certificate only after the handshake. */
+async function isAnswered(node: Node, host: Host, leaf: StoredLeaf, signal: AbortSignal): Promise<boolean> {
+  const socket = await host.dial(localClientAddress(node), node.client.port, signal)
+  socket.on('error', () => {})
+  try {
+    const { secure } = await shakeHands(socket, leaf, signal)
+    await askVersion(secure, signal)
+    return true
+  } catch {
+    signal.throwIfAborted()
+    return false
+  } finally {
+    socket.destroy()
+  }
+}

@@ -1,0 +1,91 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { clientRequest } from '../../desired/client-certificate.ts'
+import { handoutFiles, newestOf } from '../../pki/client-files.ts'
+import { writeFiles } from '../../session/write-files.ts'
+import { recordPause, type Intent } from '../../engine/intent.ts'
+import type { Outcome } from '../../engine/run-context.ts'
+import { bundleOf } from '../../pki/certificate.ts'
+import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
+import { connectedClients } from '../../observe/network/connected-clients.ts'
+import { issueTimes } from '../../desired/issue-times.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import { usableClients } from '../../desired/revoked-clients.ts'
+import { contextOf, type Session } from '../../session/session.ts'
+
+interface ClientExport {
+  intent: Intent
+  /** The command that resumes the operation. */
+  next: string
+  /** Notes with other commands, such as the rollback. */
+  back?: readonly string[]
+  /** The observed hosts. New certificates are dated by their clocks, or else by the controller's. */
+  seen?: ObservedState
+}
+
+const nothingSeen: ObservedState = { hosts: new Map() }
+
+/** At a pause: writes the files for the clients and prints which clients may need them. After that, `--continue` may pass the pause. */
+export async function exportForClients(
+  session: Session,
+  store: PkiStore,
+  { stage, message }: NonNullable<Outcome<unknown>['pausedAt']>,
+  { intent, next, back = [], seen = nothingSeen }: ClientExport,
+): Promise<void> {
+  const { cluster, emit } = session
+  const { folder, leaves } = await writeForClients(session, store, seen)
+  emit({ type: 'note', message: `${message}; the CA bundle: ${join(folder, 'ca.crt')}` })
+  for (const { name } of leaves)
+    emit({ type: 'note', message: `for ${name}: ${join(folder, name)} (ca.crt, ${name}.crt, ${name}.key)` })
+  if (cluster.tls.mode === 'mutual') emit({ type: 'note', message: await whoIsConnected(session) })
+  emit({ type: 'note', message: `once every client has it: ${next}` })
+  for (const way of back) emit({ type: 'note', message: way })
+  await recordPause(intent, stage, contextOf(session))
+}
+
+/** Updates the files of an earlier pause, so that no client gets the previous CA from them. */
+export async function renewHandedOut(session: Session, store: PkiStore, seen: ObservedState): Promise<void> {
+  if (existsSync(join(store.folder, 'clients', 'ca.crt'))) await writeForClients(session, store, seen)
+}
+
+async function writeForClients(
+  session: Session,
+  store: PkiStore,
+  seen: ObservedState,
+): Promise<{ folder: string; leaves: StoredLeaf[] }> {
+  const leaves = await clientLeaves(session, store, seen)
+  const folder = join(store.folder, 'clients')
+  await writeFiles([
+    { path: join(folder, 'ca.crt'), content: bundleOf(store.trust().client), mode: 0o600 },
+    ...leaves.flatMap((leaf) =>
+      handoutFiles(store, leaf).map(({ name, content }) => ({
+        content,
+        path: join(folder, leaf.name, name),
+        mode: 0o600,
+      })),
+    ),
+  ])
+  return { folder, leaves }
+}
+
+/** Returns a certificate of the current CA for every client, and issues the missing ones. */
+async function clientLeaves({ cluster }: Session, store: PkiStore, seen: ObservedState): Promise<StoredLeaf[]> {
+  const wanted = usableClients(store)
+  const missing = wanted.filter((name) => store.leaf(name, 'client') === undefined)
+  if (missing.length > 0) {
+    const times = issueTimes(seen, Date.now(), cluster.tls.leafDays)
+    const about = (name: string) => ({ before: newestOf(store, name)?.certificate, ...times })
+    await store.issue(missing.map((name) => clientRequest(cluster, name, {}, about(name))))
+  }
+  return wanted.flatMap((name) => store.leaf(name, 'client') ?? [])
+}
+
+async function whoIsConnected(session: Session): Promise<string> {
+  const clients = await connectedClients(session)
+  const unknown = 'etcd does not report which certificates and CAs its clients use'
+  if (clients === undefined) return `${unknown}; the connected clients are unknown too, as the hosts have no ss`
+  if (clients.size === 0) return `${unknown}; apart from the hosts, no client is connected now`
+  const list = [...clients].map(([address, hosts]) => `${address} (to ${hosts.join(', ')})`)
+  return `${unknown}; connected now: ${list.join(', ')}`
+}

@@ -1,0 +1,28 @@
+import { usageError, type ExitCode } from '../../../base/errors.ts'
+import type { OperationOptions } from '../../../session/operation/run.ts'
+import type { LeafKind } from '../../../pki/leaf.ts'
+import { operationNames } from '../../../engine/operation-names.ts'
+import type { DeliveryOptions } from '../../clients/delivery/at-pause.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+
+export interface RotateOptions extends OperationOptions, DeliveryOptions {
+  only?: LeafKind[]
+  /** Only certificates that expire within so many days. */
+  ifExpiring?: number
+  ca?: true
+  to?: 'imported'
+}
+
+export function rotateCerts(options: RotateOptions): Promise<ExitCode> {
+  const command = options.ca === true ? operationNames.rotateCa : 'rotate-certs'
+  return withSession({ command, silentUnlessChanging: options.ifExpiring !== undefined }, options, async (session) => {
+    refuseWithoutTls(session)
+    if (options.ca === true) return (await import('./rotate-ca.ts')).rotateCaOf(session, options)
+    return (await import('./renew.ts')).renew(session, options)
+  })
+}
+
+function refuseWithoutTls({ cluster }: Pick<Session, 'cluster'>): void {
+  if (cluster.tls.mode !== 'off') return
+  throw usageError(`${cluster.name} runs without TLS: it has no certificates`, 'etcd-deploy tls enable')
+}

@@ -1,0 +1,59 @@
+import { usableClients } from '../../../desired/revoked-clients.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { openPki } from '../../../pki/open.ts'
+import { deliverIfAny } from '../../clients/delivery/if-any.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import type { Session } from '../../../session/session.ts'
+
+interface Pause {
+  /** The generation of the old CA. */
+  from: number
+  aborting: boolean
+}
+
+/** Delivers the files that a pause of a CA rotation asks for. Returns true if nothing is left for the user to do. */
+export async function deliverAtPause(
+  session: Session,
+  options: CommonOptions,
+  { from, aborting }: Pause,
+): Promise<boolean> {
+  const { cluster, emit } = session
+  const store = cluster.deliveries && (await openPki(cluster.pki.dir, cluster.name))
+  if (store === undefined) return false
+  const { isComplete: isDelivered } = await deliverIfAny(session, options, 'nothing')
+  const dropped = aborting ? store.next : from
+  const isImported = store.authorities.some(({ generation, imported }) => imported === true && generation === dropped)
+  const reasons = reasonsToPause(cluster, { clients: usableClients(store), isImported, isDelivered })
+  const message =
+    reasons.length === 0
+      ? 'no pause is needed: every client has its new files and was reloaded'
+      : `the pause is needed: ${reasons.join('; ')}`
+  emit({ type: 'note', message })
+  return reasons.length === 0
+}
+
+interface KnownClients {
+  /** All clients with a certificate in `pki/` that is not revoked. */
+  clients: readonly string[]
+  /** Members will stop trusting a CA that another tool has created. */
+  isImported: boolean
+  isDelivered: boolean
+}
+
+/** The next stage locks out every client that has missed this one, so a client that may exist is a reason too. */
+export function reasonsToPause(
+  { tls, deliveries = [] }: Cluster,
+  { clients, isImported, isDelivered }: KnownClients,
+): string[] {
+  const byHand = clients.flatMap((name) => {
+    const delivery = deliveries.find(({ client }) => client === name)
+    if (delivery === undefined) return [`${name} has no deliver`]
+    return delivery.reloadWith === undefined ? [`${name} has no reloadWith`] : []
+  })
+  return [
+    ...(isDelivered ? [] : ['a delivery has failed']),
+    ...byHand,
+    ...(tls.mode === 'server' ? ["with tls.mode 'server', clients without a certificate are unknown"] : []),
+    ...(isImported ? ['clients may have certificates of the imported CA that are not in pki/'] : []),
+  ]
+}

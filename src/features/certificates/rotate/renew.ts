@@ -1,0 +1,187 @@
+import type { Renewal } from '../../../desired/renewal.ts'
+import type { EtcdStage, EtcdStep } from '../../../desired/state.ts'
+import { AnotherRun } from '../../../engine/locks.ts'
+import { DeployError, exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { areAllHealthy } from '../../../observe/all-healthy.ts'
+import { seeHosts } from '../../../observe/hosts.ts'
+import { hostsOf } from '../../../observe/new-nodes.ts'
+import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { keepHandedOut } from '../../../pki/handed-out.ts'
+import { openPki } from '../../../pki/open.ts'
+import { daysLeft } from '../../../pki/reissue.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { stage } from '../../../api/playbook.ts'
+import { recordedOperation } from '../../../preflight/operation/unfinished.ts'
+import { renewHandedOut } from '../export-at-pause.ts'
+import { proveCertificates } from '../verify.ts'
+import type { ClusterChange } from '../../../session/cluster-change.ts'
+import { deliverIfAny, refuseUndeliverableIfAny } from '../../clients/delivery/if-any.ts'
+import { isUnfinished, liveRun } from '../../../session/live-run.ts'
+import { certificatesBeside } from '../../../session/operation/beside.ts'
+import { namedInventory } from '../../../session/options.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import { pkiPassphrase } from '../../../session/secrets.ts'
+import type { Session } from '../../../session/session.ts'
+import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
+import { certificates } from '../../../steps/certificates.ts'
+import { start } from '../../../steps/start.ts'
+import type { RotateOptions } from './command.ts'
+import { isAnyExpiring } from './expiring.ts'
+
+/** Renews the certificates of members and clients. With `--if-expiring`, this is the nightly job, which other work must not stop. */
+export async function renew(session: Session, options: RotateOptions): Promise<ExitCode> {
+  const renewal = renewalOf(session, options)
+  const isNightly = options.ifExpiring !== undefined
+  const { default: playbook } = await import('../../../../playbooks/rotate-certs.ts')
+  if (!isNightly) await refuseDeliveriesEarly(session, options)
+  const stages = isNightly ? leavingStopped(playbook.stages) : playbook.stages
+  try {
+    await renewWith(session, options, stages, { renewal, ...(!isNightly && { isCertain: true }) })
+  } catch (error) {
+    if (!isUnfinished(error) && !(error instanceof AnotherRun)) throw error
+    if (!isNightly && error instanceof DeployError && isUnfinished(error))
+      error.next.push(`to renew only certificates that expire soon: ${nightlyLine(options)}`)
+    if (!isNightly || session.changed.size > 0) throw error
+    await renewBeside(session, options, renewal, error)
+  }
+  return exitCode.done
+}
+
+/** The nightly job must not start a member that the user has stopped, nor wait for others that lack their quorum without it. */
+function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
+  const isAnyStopped = (seen: ObservedState): boolean =>
+    reachedHosts(seen).some(([, on]) => on.unit.active === 'inactive')
+  const unlessStopped: EtcdStep = { ...start, next: (want, seen) => (isAnyStopped(seen) ? [] : start.next(want, seen)) }
+  return stages.map(({ name, steps }) =>
+    stage(
+      name,
+      steps.map((step) => (step.name === start.name ? unlessStopped : step)),
+    ),
+  )
+}
+
+/** `refusal` is the answer of the usual run. It stands only if a certificate is due and cannot be renewed now. */
+async function renewBeside(whole: Session, options: RotateOptions, renewal: Renewal, refusal: unknown): Promise<void> {
+  const [all, live, store] = await Promise.all([seeHosts(whole), liveRun(whole), storeOf(whole)])
+  const session = withoutNewNodes(whole, all)
+  const seen = hostsOf(session.cluster, all)
+  if (store === undefined || reachedHosts(seen).length === 0) throw refusal
+  const isDue = isAnyExpiring(session.cluster, store, seen, renewal)
+  if (live !== undefined || refusal instanceof AnotherRun) {
+    if (isDue) throw live ?? refusal
+    return
+  }
+  // A client machine may have missed the last renewal.
+  if (!isDue) return finish(session, options, seen, nightlyLine(options))
+  const unfinished = await recordedOperation(whole.cluster, all)
+  const beside = unfinished && (await certificatesBeside(unfinished))
+  if (beside === undefined) throw refusal
+  // Members that the operation has stopped, and its files for a rollback, stay as they are.
+  await renewWith(session, options, [stage('members have new certificates', [certificates])], { ...beside, renewal })
+}
+
+async function renewWith(
+  session: Session,
+  options: RotateOptions,
+  stages: readonly EtcdStage[],
+  change: ClusterChange,
+): Promise<void> {
+  const { cluster } = session
+  const before = await storeOf(session)
+  const byHand = Object.keys(cluster.tls.clients).filter((name) => !isDelivered(session, name))
+  let seen: ObservedState
+  try {
+    ;({ seen } = await runStages(session, stages, options, { ...change, may: 'change', withoutUnreachable: true }))
+  } finally {
+    // Also after a failure, as pki/ gets the new certificates before the hosts.
+    await warnOfCopies(session, options, before, byHand)
+  }
+  const store = await storeOf(session)
+  // A cron job that changed nothing has nothing to verify.
+  if (store !== undefined && (options.ifExpiring === undefined || session.changed.size > 0)) {
+    await proveCertificates(session, options, store, change)
+    warnOfCa(session, options, store)
+  }
+  if (store !== undefined && change.operation !== undefined) await renewHandedOut(session, store, seen)
+  await finish(session, options, seen, change.operation === undefined ? undefined : nightlyLine(options))
+}
+
+/** Delivers the certificates of clients. Fails if hosts were unreachable, because they still have their old certificates. */
+async function finish(session: Session, options: RotateOptions, seen: ObservedState, again?: string): Promise<void> {
+  const absent = [...seen.hosts.keys()].filter((name) => !reached(seen, name) && session.on?.has(name) !== false)
+  // The error about members that were not rotated is the more important one.
+  if (renewsClients(options)) await deliverIfAny(session, options, absent.length > 0 ? 'nothing' : 'all', again)
+  if (absent.length === 0) return
+  throw new DeployError({
+    message: `not rotated, as they could not be reached: ${absent.join(', ')}`,
+    next: 'run the same command again once they answer',
+  })
+}
+
+/** Members that are not healthy may need their new certificates, so then no client machine may refuse the run. */
+async function refuseDeliveriesEarly(session: Session, options: RotateOptions): Promise<void> {
+  if (session.cluster.deliveries === undefined || !renewsClients(options)) return
+  if (areAllHealthy(session.cluster, await seeHosts(session))) await refuseUndeliverableIfAny(session, options)
+}
+
+/** Clients without `deliver` still have their previous certificates, whose expiry `status` must still report. */
+async function warnOfCopies(
+  session: Session,
+  options: RotateOptions,
+  before: PkiStore | undefined,
+  names: readonly string[],
+): Promise<void> {
+  const store = before && names.length > 0 ? await storeOf(session) : undefined
+  if (before === undefined || store === undefined) return
+  for (const name of names) {
+    const previous = before.leaf(name, 'client')
+    if (previous === undefined || previous.serial === store.leaf(name, 'client')?.serial) continue
+    const until = keepHandedOut(store, previous).certificate.notAfter.toISOString().slice(0, 10)
+    session.emit({
+      type: 'warning',
+      message: `the certificate of ${name} is renewed only in pki/: the client has one that expires on ${until}`,
+      next: [
+        `write the new one, and copy it to the client: etcd-deploy certs export ${name} --format pem${namedInventory(options)}`,
+        `or let this command deliver it: set tls.clients.${name}.deliver`,
+      ],
+    })
+  }
+}
+
+function warnOfCa({ emit }: Session, { ifExpiring = 30 }: RotateOptions, store: PkiStore): void {
+  const ca = store.ca()
+  if (daysLeft(ca, new Date()) >= ifExpiring) return
+  emit({
+    type: 'warning',
+    message: `the new certificates expire with their CA, on ${ca.notAfter.toISOString().slice(0, 10)}`,
+    next: [`replace the CA: etcd-deploy rotate-certs --ca${store.next === undefined ? '' : ' --continue'}`],
+  })
+}
+
+function renewalOf({ on, cluster }: Session, { only, ifExpiring }: RotateOptions): Renewal {
+  if (on !== undefined && only?.includes('client') === true)
+    throw usageError('--only client cannot be combined with --on: the client certificate is the same on all hosts')
+  if (on !== undefined && cluster.tls.certificates === 'shared')
+    throw usageError("--on cannot be combined with tls.certificates: 'shared': all members have the same certificate")
+  return {
+    kinds: new Set(only ?? ['server', 'peer', 'client']),
+    ...(on === undefined ? {} : { nodes: on }),
+    ...(ifExpiring === undefined ? {} : { withinDays: ifExpiring }),
+  }
+}
+
+function renewsClients({ only }: RotateOptions): boolean {
+  return only?.includes('client') !== false
+}
+
+function isDelivered({ cluster }: Session, name: string): boolean {
+  return cluster.deliveries?.some(({ client }) => client === name) === true
+}
+
+function nightlyLine(options: RotateOptions): string {
+  return `etcd-deploy rotate-certs --if-expiring ${options.ifExpiring ?? 30}d${namedInventory(options)}`
+}
+
+function storeOf(session: Session): Promise<PkiStore | undefined> {
+  return openPki(session.cluster.pki.dir, session.cluster.name, pkiPassphrase(session))
+}

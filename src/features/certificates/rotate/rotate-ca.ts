@@ -1,0 +1,240 @@
+import { DeployError, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
+import { refusal, type Problem } from '../../../engine/problem.ts'
+import type { OperationRecord } from '../../../engine/operation.ts'
+import { openPki } from '../../../pki/open.ts'
+import type { NextCa } from '../../../pki/next-ca.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { refuseForbiddingCa } from '../../../desired/ca-limits.ts'
+import { caTargetOf } from '../../../desired/ca-stages.ts'
+import { hostsClockMs, issueTimes, refuseWrongClock } from '../../../desired/issue-times.ts'
+import { adminName } from '../../../desired/certificate-requests.ts'
+import { voters } from '../../../observe/members.ts'
+import { seeHosts } from '../../../observe/hosts.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { waysOut } from '../../../preflight/operation/unfinished.ts'
+import { exportForClients, renewHandedOut } from '../export-at-pause.ts'
+import { operationNames } from '../../../engine/operation-names.ts'
+import { namedInventory } from '../../../session/options.ts'
+import { pkiPassphrase, provePassphrase } from '../../../session/secrets.ts'
+import { refuseEarly } from '../../../session/preflight-run.ts'
+import { proveCertificates } from '../verify.ts'
+import type { RotateOptions } from './command.ts'
+import { deliverAtPause } from './pause-for-clients.ts'
+import { runOperation, type Found, type Plan } from '../../../session/operation/run.ts'
+import { PauseDeliveries } from '../../clients/delivery/at-pause.ts'
+import { deliverIfAny, refuseUndeliverableIfAny } from '../../clients/delivery/if-any.ts'
+import { confirmRestarts } from '../../../session/confirm.ts'
+import { areAllHealthy } from '../../../observe/all-healthy.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import type { Session } from '../../../session/session.ts'
+import { unreachable } from '../../../session/connect.ts'
+import { beginOperation } from '../../../session/operation/record.ts'
+
+/** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
+export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
+  if (session.on !== undefined)
+    throw usageError('--on cannot be combined with --ca: all members must trust the same CAs')
+  const store = await storeOf(session)
+  // Throws if the unfinished rotation leads to another CA than the imported one.
+  if (options.to === 'imported' && store.next !== undefined) await store.beginCa({ from: 'imported' })
+  return runOperation(session, options, {
+    name: operationNames.rotateCa,
+    observe: () => seeHosts(session),
+    decide: (found) => decide(session, options, store, found),
+  })
+}
+
+async function decide(
+  session: Session,
+  options: RotateOptions,
+  store: PkiStore,
+  { seen, own }: Found,
+): Promise<Plan | undefined> {
+  const { cluster, emit } = session
+  const deliveries = new PauseDeliveries(cluster, options)
+  const nothing = own === undefined ? nothingToDo(store, options) : undefined
+  if (nothing !== undefined) {
+    // Refuses an older copy of pki/, which may lack the result of the rotation.
+    await refuseEarly(session, seen, { moves: [] })
+    emit({ type: 'note', message: nothing })
+    // A run may have been interrupted between the end of the rotation and its last delivery.
+    await deliverIfAny(session, options, 'all')
+    return undefined
+  }
+  const aborting = options.abort === true || own?.args['direction'] === 'back'
+  const from = beganAt(store, own)
+  const expired = store.ca(from).notAfter.getTime() <= hostsClockMs(seen, Date.now(), cluster.tls.leafDays)
+  const rotation = { from, to: nextCa(session, seen, options), ...(expired && { restartTogether: true as const }) }
+  const handedOut = store.issued.some(
+    ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
+  )
+  const skipsPauses = options.pause === false
+  // Members that have not reached the first pause may need no restart to go back.
+  const restarts = aborting
+    ? (own?.told.length ?? 0) > 0 && (!handedOut || skipsPauses)
+    : skipsPauses || caTargetOf(store, from) === 'trust the old'
+  return {
+    record: recordOf(own, from, aborting, options),
+    check: async () => {
+      // A new rotation checks the clocks before it creates anything. Later, and on the way back, only new certificates depend on them.
+      if (own === undefined && !aborting) refuseWrongClock(seen, cluster.tls.leafDays)
+      if (!aborting) refuseUnfit(session, store, seen, options)
+      await provePassphrase(session, store)
+      if (own === undefined && !expired && areAllHealthy(cluster, seen))
+        await refuseUndeliverableIfAny(session, options)
+      return aborting ? checkWayBack(store, from, options, expired) : []
+    },
+    needs: { pki: true, clientFiles: true },
+    ask: async () => {
+      if (expired && own === undefined) await agreeToRestart(session)
+      if (!expired && restarts) await confirmRestarts(session, options, 'to trust other CAs', seen)
+    },
+    snapshot: { of: session },
+    run: async (_, about) => {
+      const { rotateCa, replaceExpiredCa, abortCa } = await import('../../../../playbooks/rotate-ca.ts')
+      const playbook = aborting ? abortCa({ handedOut }) : expired ? replaceExpiredCa : rotateCa
+      const atPause = async (isPassed: boolean): Promise<boolean> => {
+        const passes = await (isPassed
+          ? deliveries.mayPass(session)
+          : deliverAtPause(session, options, { from, aborting }))
+        // The last stage cannot be rolled back once pki/ has recorded it.
+        const isLast = aborting || caTargetOf(await storeOf(session), from) === 'issue from the new'
+        if (passes && isLast && options.allowDowntime !== true)
+          await confirmRestarts(session, options, 'to trust other CAs', await seeHosts(session))
+        return passes
+      }
+      return runStages(session, playbook.stages, options, { rotation, atPause, ...about })
+    },
+    report: async (_, { pausedAt, seen: now }, { intent }) => {
+      const after = await storeOf(session)
+      await proveCertificates(session, options, after, { operation: operationNames.rotateCa }).catch(
+        (error: unknown) => {
+          const { operation: unfinished } = intent
+          if (pausedAt !== undefined)
+            emit({
+              type: 'warning',
+              message: `${unfinished.name} is unfinished`,
+              next: waysOut(unfinished, unreachable(session.connections)),
+            })
+          throw error
+        },
+      )
+      if (pausedAt === undefined) {
+        await renewHandedOut(session, after, now)
+        emit({ type: 'note', message: doneText(after) })
+        await deliverIfAny(session, options, 'all')
+        return
+      }
+      const abort = `etcd-deploy rotate-certs --ca --abort${namedInventory(options)}`
+      const back = aborting || expired ? [] : [`to go back to the old CA instead: ${abort}`]
+      await exportForClients(session, after, pausedAt, { intent, next: finish(aborting, options), back, seen: now })
+      deliveries.refuseIfHeld(operationNames.rotateCa, finish(aborting, options))
+    },
+  }
+}
+
+async function storeOf(session: Session): Promise<PkiStore> {
+  const { pki, name } = session.cluster
+  const store = await openPki(pki.dir, name, pkiPassphrase(session))
+  if (store !== undefined) return store
+  throw refusedError({
+    message: `${pki.dir} contains no certificates of ${name}`,
+    next: 'copy the directory pki/ from the controller that created the cluster',
+  })
+}
+
+/** Returns the reason if no rotation is unfinished and none must begin. */
+function nothingToDo(store: PkiStore, options: RotateOptions): string | undefined {
+  if (options.continue === true) return `no CA rotation is unfinished: ${doneText(store)}`
+  if (options.abort === true) return 'no CA rotation is unfinished: there is nothing to cancel'
+  if (store.next !== undefined) return undefined
+  // If a run was interrupted after its last change, the same command must not begin another rotation.
+  if (options.to === 'imported') {
+    const last = store.authorities.findLast(({ imported }) => imported)
+    return last?.generation === store.generation ? `${doneText(store)}; this is the last imported CA` : undefined
+  }
+  const ageMs = Date.now() - store.ca().notBefore.getTime()
+  if (store.generation === 1 || ageMs > justRotatedMs) return undefined
+  return `${doneText(store)}; this CA is younger than an hour, so no new one is created`
+}
+
+const justRotatedMs = 60 * 60_000
+
+function doneText(store: PkiStore): string {
+  const { subject, notAfter } = store.ca()
+  return `members trust only "${subject}", valid until ${notAfter.toISOString().slice(0, 10)}`
+}
+
+function beganAt(store: PkiStore, own: OperationRecord | undefined): number {
+  const recorded = own?.args['from']
+  if (typeof recorded === 'number') return recorded
+  return store.trusted[0] ?? store.generation
+}
+
+/** Finds the reason why a rotation cannot go back. If the old CA has `expired`, members would reject its certificates. */
+function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, expired: boolean): Problem[] {
+  if (abort === true && caTargetOf(store, from) === 'trust the new')
+    return refusal({
+      message: 'members have begun to trust only the new CA, so the rotation cannot be cancelled',
+      next: [
+        'finish it: etcd-deploy rotate-certs --ca --continue',
+        'to replace the new CA afterwards: etcd-deploy rotate-certs --ca',
+      ],
+    })
+  if (!expired) return []
+  return refusal({
+    message: 'the old CA has expired, so the rotation cannot be cancelled',
+    answered: `valid until ${store.ca(from).notAfter.toISOString()}`,
+    next: 'finish it: etcd-deploy rotate-certs --ca --continue',
+  })
+}
+
+/** Asks before a restart, because members may still serve clients over connections from before the CA expired. */
+async function agreeToRestart(session: Session): Promise<void> {
+  const { cluster, ask } = session
+  const seen = await seeHosts(session)
+  if (voters(cluster, seen).every(({ health }) => health === 'down')) return
+  const question = 'the CA has expired, so members accept no new connections: restart all members at once?'
+  if (await ask.confirm(question, '--allow-downtime')) return
+  throw refusedError({ message: 'nothing was changed' })
+}
+
+/** Refuses an imported CA that does not allow the members' names: they may have changed since, and older releases did not check it. */
+function refuseUnfit({ cluster }: Session, store: PkiStore, seen: ObservedState, { to }: RotateOptions): void {
+  const target = store.next ?? (to === 'imported' ? store.importedTarget : undefined)
+  if (target === undefined) return
+  try {
+    refuseForbiddingCa(cluster, seen, store.ca(target))
+  } catch (error) {
+    if (store.next === undefined || !(error instanceof DeployError)) throw error
+    const { message, exitCode: code, next } = error
+    throw new DeployError({
+      message,
+      exitCode: code,
+      next: ['go back to the old CA: etcd-deploy rotate-certs --ca --abort', ...next],
+    })
+  }
+}
+
+function nextCa({ cluster }: Session, seen: ObservedState, { to }: RotateOptions): NextCa {
+  if (to === 'imported') return { from: 'imported' }
+  const { key, subject, caYears: years } = cluster.tls
+  const { notBefore } = issueTimes(seen, Date.now(), cluster.tls.leafDays)
+  return { from: 'new', key, subject, years, notBefore }
+}
+
+/** Returns the record of the unfinished rotation with the direction of this command, or a new record. */
+function recordOf(
+  own: OperationRecord | undefined,
+  from: number,
+  aborting: boolean,
+  options: RotateOptions,
+): OperationRecord {
+  const direction = aborting ? 'back' : 'forward'
+  const about = { args: { ...(own?.args ?? { from }), direction }, finish: finish(aborting, options) }
+  return own === undefined ? beginOperation({ name: operationNames.rotateCa, ...about }) : { ...own, ...about }
+}
+
+function finish(aborting: boolean, options: RotateOptions): string {
+  return `etcd-deploy rotate-certs --ca ${aborting ? '--abort ' : ''}--continue${namedInventory(options)}`
+}

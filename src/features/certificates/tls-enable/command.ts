@@ -1,0 +1,98 @@
+import type { ExitCode } from '../../../base/errors.ts'
+import type { OperationRecord } from '../../../engine/operation.ts'
+import { isHttps } from '../../../desired/tls-stages.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { seeHosts } from '../../../observe/hosts.ts'
+import { hostsOf } from '../../../observe/new-nodes.ts'
+import { memberList } from '../../../observe/members.ts'
+import { openPki } from '../../../pki/open.ts'
+import { exportForClients } from '../export-at-pause.ts'
+import { proveCertificates } from '../verify.ts'
+import { confirmRestarts } from '../../../session/confirm.ts'
+import { PauseDeliveries, type DeliveryOptions } from '../../clients/delivery/at-pause.ts'
+import { deliverIfAny, refuseUndeliverableIfAny } from '../../clients/delivery/if-any.ts'
+import { editInventoryFile } from '../../../session/inventory/edit.ts'
+import { beginOperation } from '../../../session/operation/record.ts'
+import { namedInventory } from '../../../session/options.ts'
+import { pkiPassphrase, provePassphrase } from '../../../session/secrets.ts'
+import { refuseEarly } from '../../../session/preflight-run.ts'
+import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
+
+export interface TlsEnableOptions extends OperationOptions, DeliveryOptions {
+  mode?: 'mutual' | 'server'
+}
+
+const operationName = 'tls enable'
+
+/** Changes a running cluster from http to https. Reads the current stage from the URLs on which its members listen. */
+export function tlsEnable(options: TlsEnableOptions): Promise<ExitCode> {
+  return withSession({ command: operationName }, options, (session) =>
+    runOperation(session, options, {
+      name: operationName,
+      cancellation: { undo: () => undo(session) },
+      observe: () => seeHosts(session),
+      decide: (found) => decide(session, options, found),
+    }),
+  )
+}
+
+/** No member uses TLS yet, so only the inventory must change back to `tls.mode: 'off'`. */
+async function undo(session: Session): Promise<void> {
+  const { mode } = session.cluster.tls
+  if (mode !== 'off') await editInventoryFile(session, [{ path: ['tls', 'mode'], from: mode, to: 'off' }])
+}
+
+async function decide(whole: Session, options: TlsEnableOptions, { seen: all, own }: Found): Promise<Plan | undefined> {
+  const session = withoutNewNodes(whole, all)
+  const seen = hostsOf(session.cluster, all)
+  const { emit, cluster: before } = session
+  if (own === undefined && memberList(seen)?.every(({ peerUrls }) => peerUrls.every(isHttps)) === true) {
+    emit({ type: 'note', message: 'members already connect to each other with TLS, and no tls enable is unfinished' })
+    return undefined
+  }
+  const mode = modeOf(before, own, options)
+  const cluster = { ...before, tls: { ...before.tls, mode } }
+  const finish = `etcd-deploy tls enable --continue${namedInventory(options)}`
+  const passes = options.continue === true || options.pause === false
+  const deliveries = new PauseDeliveries(cluster, options)
+  return {
+    record: own ?? beginOperation({ name: operationName, args: { mode }, finish }),
+    check: async () => {
+      if (own === undefined)
+        await provePassphrase(session, await openPki(before.pki.dir, before.name, pkiPassphrase(session)))
+      await refuseEarly({ ...session, cluster }, seen, { recorded: own, operation: operationName, enablesTls: true })
+      if (own === undefined) await refuseUndeliverableIfAny({ ...session, cluster }, options)
+      return []
+    },
+    needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, backupSecrets: own === undefined },
+    ask: async () => {
+      if (own === undefined) await confirmRestarts(session, options, 'to use TLS', seen)
+    },
+    snapshot: { of: session },
+    editInventory: async (keep) => {
+      const edits = before.tls.mode === 'off' ? [{ path: ['tls', 'mode'], from: 'off', to: mode }] : []
+      await editInventoryFile(session, edits, { beforeWriting: () => keep() })
+      return { cluster }
+    },
+    // The next stage turns off http.
+    mayPass: (edited) => deliveries.mayPass(edited),
+    report: async (edited, { pausedAt }, { intent }) => {
+      const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+      if (store !== undefined) await proveCertificates(edited, options, store, { operation: operationName })
+      if (pausedAt === undefined) emit({ type: 'note', message: 'members now accept only TLS connections' })
+      if (!deliveries.isHeld) await deliverIfAny(edited, options, pausedAt === undefined ? 'all' : 'nothing')
+      if (pausedAt !== undefined && store !== undefined)
+        await exportForClients(edited, store, pausedAt, { intent, next: finish })
+      deliveries.refuseIfHeld(operationName, finish)
+    },
+  }
+}
+
+function modeOf(cluster: Cluster, own: OperationRecord | undefined, options: TlsEnableOptions): 'mutual' | 'server' {
+  const recorded = own?.args['mode']
+  if (recorded === 'mutual' || recorded === 'server') return recorded
+  if (cluster.tls.mode !== 'off') return cluster.tls.mode
+  return options.mode ?? 'mutual'
+}

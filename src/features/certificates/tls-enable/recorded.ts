@@ -1,0 +1,40 @@
+import type { OperationRecord } from '../../../engine/operation.ts'
+import { isHttps } from '../../../desired/tls-stages.ts'
+import { envValues } from '../../../etcd/env-file.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import type { ObservedState, ReachedHost } from '../../../observe/state.ts'
+import {
+  finishLine,
+  progressOnHosts,
+  type Progress,
+  type RecordedOperation,
+} from '../../../session/operation/recorded.ts'
+
+export const recordedTlsEnable = {
+  stages: async () => {
+    const { default: playbook } = await import('../../../../playbooks/tls-enable.ts')
+    return { stages: playbook.stages, running: { enablesTls: true } }
+  },
+  progress: tlsOf,
+} satisfies RecordedOperation
+
+function tlsOf(cluster: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
+  return progressOnHosts(
+    cluster,
+    seen,
+    (on) => usesTls(cluster, on),
+    (names) => ({
+      why: `${names} already uses TLS, and there is no way back to http`,
+      next: [finishLine(operation)],
+    }),
+  )
+}
+
+function usesTls(cluster: Cluster, { process, files }: ReachedHost): boolean {
+  const written = envValues(files.get(layoutOf(cluster).env)?.text ?? '')
+  const urls = [process?.environment, written].flatMap(
+    (values) => values?.['ETCD_LISTEN_CLIENT_URLS']?.split(',') ?? [],
+  )
+  return urls.some(isHttps)
+}

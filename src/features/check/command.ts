@@ -1,0 +1,61 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { task } from '../../engine/task.ts'
+import { combineErrors, exitCode, type ExitCode } from '../../base/errors.ts'
+import { readHardware } from '../../observe/disk/hardware.ts'
+import { seeMembers } from '../adoption/found/see-members.ts'
+import { checkBackupSpace } from '../backups/stored/backup-space.ts'
+import { unreachableHosts } from '../../session/hosts-provider.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { measureDisks, measuredS } from './disks.ts'
+import { withLoad } from './load.ts'
+import type { LoadResult } from './model.ts'
+import { readRoundTrips, withExactClocks } from './network.ts'
+import { checkText } from './text.ts'
+import { writeTiming } from './timing.ts'
+import { isComplete, verdictOf, type Measured } from './verdict.ts'
+
+export interface CheckOptions extends CommonOptions {
+  write?: true
+  load?: LoadResult['size']
+}
+
+export function check(options: CheckOptions): Promise<ExitCode> {
+  return withSession({ command: 'check', stdout: 'answer' }, options, async (session) => {
+    const measured = await measure(session, options)
+    const { recommended } = verdictOf(measured)
+    const edited = options.write === true ? await writeTiming(session, recommended) : session.cluster
+    const result = verdictOf({ ...measured, cluster: edited ?? session.cluster })
+    const view = { colors: await colorsOf('stdout'), columns: process.stdout.columns ?? 120 }
+    session.answer(`${options.json === true ? JSON.stringify(result) : checkText(result, view)}\n`)
+    if (!result.suits || edited === undefined) return exitCode.differs
+    return isComplete(result) ? exitCode.done : exitCode.failed
+  })
+}
+
+async function measure(connected: Session, { load: size }: CheckOptions): Promise<Measured> {
+  const { cluster, seen: first } = await seeMembers(connected)
+  const session = { ...connected, cluster }
+  const { emit, signal } = session
+  const missing = unreachableHosts(cluster, first).map(({ error }) => error)
+  if (missing.length > 0) throw combineErrors(missing, `${missing.length} hosts cannot be measured`)
+  const seen = await withExactClocks(session, first)
+  const hosts = await task(emit, { id: 'network', what: 'measure the round trips' }, () =>
+    Promise.all(
+      cluster.nodes.map(async (node) => ({
+        node,
+        hardware: await readHardware(session, node.name),
+        roundTripsMs: await readRoundTrips(session, node),
+      })),
+    ),
+  )
+  const [disks, load] =
+    size === undefined
+      ? await task(emit, { id: 'disks', what: `measure the disks for ${measuredS} s` }, () =>
+          measureDisks(session, seen, () => sleep(measuredS * 1000, null, { signal })),
+        )
+      : await withLoad(session, seen, size, (run) => measureDisks(session, seen, run, { writes: true }))
+  return { cluster, seen, hosts, disks, load, backupSpace: await checkBackupSpace(session) }
+}

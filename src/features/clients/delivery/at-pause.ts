@@ -1,0 +1,58 @@
+import { refusedError, usageError } from '../../../base/errors.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { quoted, type CommonOptions } from '../../../session/options.ts'
+import type { Session } from '../../../session/session.ts'
+import { deliverIfAny } from './if-any.ts'
+
+export interface DeliveryOptions extends CommonOptions {
+  /** Machines of `deliver.to`, separated by commas, whose failed delivery does not hold up the operation. */
+  without?: string
+}
+
+/** The stage after a pause locks out every client that lacks its files. So a failed delivery keeps the operation paused. */
+export class PauseDeliveries {
+  readonly #options: DeliveryOptions
+  #holding: readonly string[] = []
+
+  constructor(cluster: Cluster, options: DeliveryOptions) {
+    const known = [...new Set(cluster.deliveries?.map(({ machine }) => machine.name))]
+    const unknown = excusedMachines(options).find((name) => !known.includes(name))
+    if (unknown !== undefined)
+      throw usageError(
+        `--without ${unknown}: no client certificate is delivered to this machine`,
+        known.length === 0 ? 'leave out --without' : `the machines are: ${known.join(', ')}`,
+      )
+    this.#options = options
+  }
+
+  /** Delivers before `--continue` or `--no-pause` passes a pause. */
+  async mayPass(session: Session): Promise<boolean> {
+    const { failed } = await deliverIfAny(session, this.#options, 'nothing')
+    this.#holding = failed.filter((name) => !excusedMachines(this.#options).includes(name))
+    return !this.isHeld
+  }
+
+  get isHeld(): boolean {
+    return this.#holding.length > 0
+  }
+
+  /** Throws if the user wanted to pass a pause that still holds. `resume` is the command that passes it. */
+  refuseIfHeld(operation: string, resume: string): void {
+    if (!this.isHeld) return
+    const names = this.#holding.join(', ')
+    const all = [...excusedMachines(this.#options), ...this.#holding]
+    throw refusedError({
+      host: names,
+      message: `${operation} stays paused: the delivery has failed, and the next stage would lock out the clients on ${names}`,
+      tried: 'deliver the client certificates before the next stage',
+      next: [
+        `fix the error of the delivery, then: ${resume}`,
+        `or continue although these clients may fail: ${resume} --without ${all.map(quoted).join(',')}`,
+      ],
+    })
+  }
+}
+
+export function excusedMachines({ without }: DeliveryOptions): string[] {
+  return without?.split(',').map((name) => name.trim()) ?? []
+}

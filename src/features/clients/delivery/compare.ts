@@ -1,0 +1,227 @@
+import { bytesContent } from '../../../desired/file.ts'
+import { isClientRevoked } from '../../../desired/revoked-clients.ts'
+import type { Change } from '../../../engine/playbook.ts'
+import { scriptFailure } from '../../../engine/script-failure.ts'
+import { DeployError, refusedError, type ErrorFacts } from '../../../base/errors.ts'
+import type { FilePut } from '../../../host/host.ts'
+import type { Delivery } from '../../../inventory/model.ts'
+import { isSameCa, signedBy, type Certificate } from '../../../pki/certificate.ts'
+import { handoutFiles, newestOf } from '../../../pki/client-files.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import type { DeliveredFile, DeliveryReading, DeliverySeen } from './read.ts'
+
+export interface DeliveryChange extends Change<unknown> {
+  delivery: Delivery
+}
+
+export interface DeliveryPlan {
+  changes: DeliveryChange[]
+  /** Machines that could not be read. */
+  unread: DeployError[]
+  /** Directories with files that must not be replaced. */
+  refused: DeployError[]
+  /** Markers of a release that did not record the command. The present one is recorded without a run, so that an update restarts no program. */
+  unrecorded: Pick<DeliveryChange, 'delivery' | 'script'>[]
+}
+
+/** A revoked client gets no files until `certs issue` has given it a new certificate. */
+export function notRevoked(deliveries: readonly Delivery[], store: PkiStore | undefined): Delivery[] {
+  return deliveries.filter(({ client }) => !store || !isClientRevoked(store, { name: client, kind: 'client' }))
+}
+
+/** Compares the machines with `pki/`. `reissued`: clients that get a new certificate first, for a plan that is only shown. */
+export function compareDeliveries(
+  readings: readonly DeliveryReading[],
+  store: PkiStore | undefined,
+  reissued: readonly string[] = [],
+): DeliveryPlan {
+  const plan: DeliveryPlan = { changes: [], unread: [], refused: [], unrecorded: [] }
+  for (const { delivery, seen } of readings) {
+    if (seen instanceof DeployError) {
+      plan.unread.push(notRead(delivery, seen))
+      continue
+    }
+    const foreign = foreignFile(delivery, seen, store)
+    const files = reissued.includes(delivery.client) ? [] : wantedFiles(delivery, store)
+    const why = files.length === 0 ? 'the certificate will be issued first' : difference(delivery, seen, files)
+    if (foreign !== undefined) plan.refused.push(foreign)
+    else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
+    else if (delivery.reloadWith !== undefined && seen.reloadedWith === undefined) {
+      const args = [
+        delivery.directory,
+        delivery.client,
+        checksumOf(files),
+        commandSum(delivery.reloadWith),
+        delivery.reloadWith[0] ?? '',
+      ]
+      plan.unrecorded.push({ delivery, script: { text: recordCommand, args } })
+    }
+  }
+  return plan
+}
+
+/**
+ * `reloadWith` may restart a program, so the machines of its client take turns. A machine has one change in a wave, so that a failure of
+ * one client does not skip the others.
+ */
+export function deliveryWaves(changes: readonly DeliveryChange[]): DeliveryChange[][] {
+  const waves: DeliveryChange[][] = []
+  for (const change of changes) {
+    const { client, reloadWith } = change.delivery
+    const collides = ({ host, delivery }: DeliveryChange): boolean =>
+      host === change.host || (reloadWith !== undefined && delivery.client === client)
+    const free = waves.find((wave) => !wave.some(collides))
+    if (free === undefined) waves.push([change])
+    else free.push(change)
+  }
+  return waves
+}
+
+/**
+ * Returns a function to call for each change right before it is applied. After a failed reload, the other machines of that client get only
+ * their files, because the same command might stop the program on all of them.
+ */
+export function untilReloadFails(): (change: DeliveryChange) => DeliveryChange {
+  const failed = new Set<string>()
+  return (change) => {
+    const { reloadWith: _, ...filesOnly } = change.delivery
+    if (failed.has(filesOnly.client)) return changeOf(filesOnly, change.script.files ?? [], change.why)
+    return {
+      ...change,
+      explain(failure) {
+        if (failure.code === reloadFailed) failed.add(filesOnly.client)
+        return explain(change.delivery, failure)
+      },
+    }
+  }
+}
+
+type WantedFile = FilePut & { name: string }
+
+/** Only the key belongs to `owner`, so that clients with different owners can share a directory and its `ca.crt`. */
+function wantedFiles({ client, directory, owner }: Delivery, store: PkiStore | undefined): WantedFile[] {
+  const leaf = store && newestOf(store, client)
+  if (store === undefined || leaf === undefined) return []
+  return handoutFiles(store, leaf).map(({ name, content, mode }) => ({
+    name,
+    path: `${directory}/${name}`,
+    content: bytesContent(Buffer.from(typeof content === 'string' ? content : content.reveal())),
+    mode,
+    owner: typeof content === 'string' ? 'root' : owner,
+    group: 'root',
+  }))
+}
+
+function difference({ reloadWith }: Delivery, seen: DeliverySeen, files: readonly WantedFile[]): string | undefined {
+  const reasons = files.flatMap((file) => {
+    const reason = fileDifference(seen.files.get(file.name), file)
+    return reason === undefined ? [] : [`${file.path} ${reason}`]
+  })
+  if (reasons.length > 0) return reasons.join(', ')
+  if (reloadWith === undefined) return undefined
+  if (seen.reloaded !== checksumOf(files)) return 'reloadWith has not succeeded since the files changed'
+  const isTried = seen.reloadedWith === undefined || seen.reloadedWith === commandSum(reloadWith)
+  return isTried ? undefined : 'reloadWith has changed, and has not run yet'
+}
+
+function fileDifference(seen: DeliveredFile | undefined, { content, mode, owner }: WantedFile): string | undefined {
+  if (seen === undefined) return 'missing'
+  if (seen.sha256 !== content.sha256) return 'differs'
+  if (seen.mode !== mode) return `mode 0${seen.mode.toString(8)} instead of 0${mode.toString(8)}`
+  return seen.owner === owner || seen.uid === owner ? undefined : `owner ${seen.owner} instead of ${owner}`
+}
+
+function checksumOf(files: readonly FilePut[]): string {
+  return bytesContent(Buffer.from(files.map(({ content }) => content.sha256).join('\n'))).sha256
+}
+
+function commandSum(words: readonly string[]): string {
+  return bytesContent(Buffer.from(JSON.stringify(words))).sha256
+}
+
+/** With `/etc/kubernetes/pki` as its directory, a delivery would replace the CA of Kubernetes itself. */
+function foreignFile(delivery: Delivery, seen: DeliverySeen, store: PkiStore | undefined): DeployError | undefined {
+  const { client, machine, directory } = delivery
+  const isOurs = (found: Certificate): boolean =>
+    (store?.authorities ?? []).some(({ certificate: ca }) => isSameCa(found, ca) || signedBy(found, ca))
+  for (const [name, { certificates }] of seen.files) {
+    const foreign = certificates.find((each) => !isOurs(each))
+    if (foreign === undefined) continue
+    return refusedError({
+      host: machine.name,
+      message: `${directory}/${name} does not belong to this cluster, and is not replaced`,
+      tried: `deliver the certificate of ${client}`,
+      answered: `it contains "${foreign.subject}", of a CA that is not in pki/`,
+      next: `set another tls.clients.${client}.deliver.directory; or if no program needs the file, remove it`,
+    })
+  }
+  return undefined
+}
+
+function notRead(
+  { client, machine }: Delivery,
+  { message, tried, answered, next, exitCode }: DeployError,
+): DeployError {
+  return new DeployError({
+    host: machine.name,
+    message: `the certificate of ${client} cannot be checked or delivered: ${message}`,
+    tried,
+    answered,
+    exitCode,
+    next: [...next, `if the machine is gone, remove it from tls.clients.${client}.deliver.to`],
+  })
+}
+
+const install = shellFile(import.meta.url, './install-delivered.sh')
+const recordCommand = shellFile(import.meta.url, './record-command.sh')
+
+function changeOf(delivery: Delivery, files: readonly FilePut[], why: string): DeliveryChange {
+  const { client, machine, directory, owner, reloadWith = [] } = delivery
+  const seconds = Math.ceil(machine.timeouts.commandMs / 1000)
+  const args = [directory, client, owner, checksumOf(files), commandSum(reloadWith), String(seconds), ...reloadWith]
+  return {
+    delivery,
+    host: machine.name,
+    what: `deliver the certificate of ${client}${reloadWith.length === 0 ? '' : ' and reload'}`,
+    why,
+    script: { text: install, args, files },
+    // The script waits for its lock, and then for the reload.
+    timeoutMs: 2 * seconds * 1000,
+    predict: (seen) => seen,
+    explain: (failure) => explain(delivery, failure),
+  }
+}
+
+/** Exit statuses of install-delivered.sh. */
+const reloadFailed = 70
+const unknownOwner = 71
+const noAccess = 72
+
+function explain(delivery: Delivery, failure: { code: number; stderr: string }): ErrorFacts {
+  const { client, machine, owner, reloadWith = [] } = delivery
+  const facts = scriptFailure(machine.name, `deliver the certificate of ${client}`, failure)
+  const next = (fix: string, key: string): string => `${fix}, or correct tls.clients.${client}.deliver.${key}`
+  if (failure.code === unknownOwner)
+    return {
+      ...facts,
+      message: `${facts.message}: the user ${owner} does not exist`,
+      next: next('create the user', 'owner'),
+    }
+  if (failure.code === noAccess)
+    return {
+      ...facts,
+      message: `${facts.message}: the user ${owner} may not enter ${delivery.directory}`,
+      next: [
+        next('let the user enter it and the directories above it', 'directory'),
+        'if the program gets access in another way, set its numeric user ID as owner',
+      ],
+    }
+  if (failure.code !== reloadFailed) return { ...facts, next: 'fix this error on the machine' }
+  return {
+    ...facts,
+    message: `the certificate of ${client} is delivered, but reloadWith failed, so no further machine was reloaded`,
+    tried: reloadWith.join(' '),
+    next: next('fix this error on the machine', 'reloadWith'),
+  }
+}

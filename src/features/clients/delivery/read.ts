@@ -1,0 +1,114 @@
+import { observe } from '../../../engine/observe.ts'
+import type { HostReading } from '../../../engine/playbook.ts'
+import { DeployError } from '../../../base/errors.ts'
+import type { Connection } from '../../../host/host.ts'
+import type { Delivery, Machine } from '../../../inventory/model.ts'
+import { commandTimeout } from '../../../inventory/timeouts.ts'
+import { readCertificates, type Certificate } from '../../../pki/certificate.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { closeAll, connectToAll, type Connecting } from '../../../session/connect.ts'
+import type { Session } from '../../../session/session.ts'
+
+/** The files of one client on one machine. */
+export interface DeliverySeen {
+  files: ReadonlyMap<string, DeliveredFile>
+  /** The checksum of the files for which `reloadWith` has last succeeded. */
+  reloaded: string | undefined
+  /** The checksum of that command. Earlier releases did not record it. */
+  reloadedWith?: string | undefined
+}
+
+export interface DeliveredFile {
+  sha256: string
+  mode: number
+  uid: string
+  owner: string
+  certificates: Certificate[]
+}
+
+export interface DeliveryReading {
+  delivery: Delivery
+  seen: DeliverySeen | DeployError
+}
+
+type Connections = ReadonlyMap<string, Connection>
+
+export interface MachineContext extends Pick<Session, 'cluster' | 'connections' | 'emit' | 'signal'> {
+  /** Logs in to machines that are not nodes. */
+  connect(machines: Machine[]): Promise<Connections>
+}
+
+export function machineContext(session: Pick<Session, 'cluster' | 'connections'> & Connecting): MachineContext {
+  return { ...session, connect: (nodes) => connectToAll({ ...session.cluster, nodes }, undefined, session) }
+}
+
+/** Reads the files of all clients with `deliver`. It changes nothing. */
+export function readDeliveries(context: MachineContext, deliveries: readonly Delivery[]): Promise<DeliveryReading[]> {
+  return withMachines(context, deliveries, (readings) => Promise.resolve(readings))
+}
+
+/** Reads the machines with one command each, and keeps their connections open during `work`. */
+export async function withMachines<T>(
+  context: MachineContext,
+  deliveries: readonly Delivery[],
+  work: (readings: DeliveryReading[], connections: Connections) => Promise<T>,
+): Promise<T> {
+  const { cluster } = context
+  const machines = new Map(deliveries.map(({ machine }) => [machine.name, machine]))
+  const opened = await context.connect([...machines.values()].filter(({ name }) => !context.connections.has(name)))
+  try {
+    const connections = new Map([...context.connections, ...opened])
+    const probes = (name: string) =>
+      deliveries
+        .filter(({ machine }) => machine.name === name)
+        .map(({ client, directory }) => ({ name: client, script: { text: probe, args: [directory, client] } }))
+    const timeoutMs = commandTimeout({ ...cluster, nodes: [...machines.values()] })
+    const observer = { ...context, connections, probes, timeoutMs, concurrency: cluster.concurrency }
+    const hosts = await observe(observer, [...machines.keys()])
+    const readings = deliveries.map((delivery) => ({
+      delivery,
+      seen: seenIn(hosts.get(delivery.machine.name), delivery),
+    }))
+    return await work(readings, connections)
+  } finally {
+    closeAll(opened)
+  }
+}
+
+const probe = shellFile(import.meta.url, './read-delivered.sh')
+
+function seenIn(reading: HostReading | undefined, { client, machine, directory }: Delivery): DeliveryReading['seen'] {
+  const host = machine.name
+  if (reading?.kind === 'unreachable') {
+    const { error } = reading
+    return error instanceof DeployError ? error : new DeployError({ host, message: error.message })
+  }
+  const output = reading?.outputs[client]
+  if (output?.code === 0) return parseDelivered(output.stdout)
+  return new DeployError({
+    host,
+    message: `could not read the files in ${directory}`,
+    next: 'check that the SSH user is root or may use sudo',
+  })
+}
+
+function parseDelivered(stdout: string): DeliverySeen {
+  const files = [...stdout.matchAll(/^file (\S+) (\S+) (\d+) (\d+) (.*)\n((?: [^\n]*\n)*)/gm)].map(
+    ([, name = '', sha256 = '', mode = '', uid = '', owner = '', text = '']) =>
+      [name, { sha256, mode: parseInt(mode, 8), uid, owner, certificates: certificatesIn(text) }] as const,
+  )
+  return {
+    files: new Map(files),
+    reloaded: /^reloaded (.*)$/m.exec(stdout)?.[1],
+    reloadedWith: /^reloaded-with (.*)$/m.exec(stdout)?.[1],
+  }
+}
+
+/** A damaged file counts as one without certificates, and is replaced. */
+function certificatesIn(indented: string): Certificate[] {
+  try {
+    return readCertificates(indented.replaceAll(/^ /gm, ''))
+  } catch {
+    return []
+  }
+}

@@ -1,0 +1,199 @@
+import { join, resolve } from 'node:path'
+
+import { exitCode, usageError, DeployError, type ExitCode } from '../../../base/errors.ts'
+import { clientUrls } from '../../../etcd/urls.ts'
+import { atLeast } from '../../../etcd/versions.ts'
+import { nodeEntry } from '../../../inventory/source/node-entry.ts'
+import { needStore, withLocalSession, type LocalSession } from '../../../session/local-session.ts'
+import { clientSettings, type ClientAccess, type Program } from './client-settings.ts'
+import { dnsRecords } from './dns-records.ts'
+import { checksClientPort, haproxyConfig, listenPlace, listenWarnings } from './haproxy.ts'
+import { commonServerNames, sniOf } from './server-names.ts'
+import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import { prometheusName, refuseReserved } from '../../../desired/client-certificate.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { leafPath } from '../../../pki/files.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { adminName } from '../../../desired/certificate-requests.ts'
+import { isClientRevoked, usableClients } from '../../../desired/revoked-clients.ts'
+import { newestOf } from '../../../pki/client-files.ts'
+
+export interface EndpointsOptions extends CommonOptions {
+  for?: Program
+  client?: string
+  dir?: string
+  listen?: string
+  domain?: string
+}
+
+export interface EndpointsJson extends ClientAccess {
+  v: 1
+  type: 'endpoints'
+}
+
+const leastForKubeadm = '3.5.24'
+
+/** Prints the client URLs of the cluster, without connecting to the hosts. It prints paths of keys, but no secrets. */
+export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
+  return withLocalSession(options, (session) => {
+    const { cluster } = session
+    refuseUnfitOptions(options)
+    const urls = cluster.nodes.flatMap((node) => clientUrls(cluster, node))
+    const { client, files, dir } = filesFor(session, options)
+    const access = { endpoints: urls, ...files }
+    const json: EndpointsJson = { v: 1, type: 'endpoints', ...access }
+    if (options.json === true) process.stdout.write(`${JSON.stringify(json)}\n`)
+    else if (options.for === undefined) process.stdout.write(`${urls.join(',')}\n`)
+    else process.stdout.write(settingsFor(session, options.for, access, options))
+    if (options.for === 'kubeadm' && !atLeast(cluster.version, leastForKubeadm))
+      session.tell(
+        `kubeadm 1.34 and later needs etcd ${leastForKubeadm} or later, and this cluster has ${cluster.version}: see etcd-deploy upgrade --help`,
+      )
+    warnOfMissing(session)
+    const isDelivered = cluster.deliveries?.some((each) => each.client === client && each.directory === dir) === true
+    if (client !== undefined && dir !== undefined && !isDelivered)
+      session.tell(
+        `copy the files of the client certificate to ${dir} on each machine of the client; write them with: etcd-deploy certs export ${client} --format pem --out DIR${namedInventory(options)}`,
+      )
+    return Promise.resolve(exitCode.done)
+  })
+}
+
+function refuseUnfitOptions({ for: program, listen, domain, dir = '' }: EndpointsOptions): void {
+  if (listen !== undefined && program !== 'haproxy') throw usageError('--listen needs --for haproxy')
+  if (domain !== undefined && program !== 'dns') throw usageError('--domain needs --for dns')
+  if (program === 'haproxy' && /\p{Cc}/u.test(dir)) throw usageError('--dir contains control characters')
+}
+
+function settingsFor(session: LocalSession, program: Program, access: ClientAccess, options: EndpointsOptions): string {
+  const { cluster, store, tell } = session
+  const names = commonServerNames(cluster, store)
+  if (program === 'dns') return dnsRecords(cluster, store, options.domain)
+  if (program === 'haproxy') {
+    const listen = listenPlace(options.listen)
+    for (const warning of listenWarnings(cluster, names, listen)) tell(warning)
+    return haproxyConfig(cluster, listen, access)
+  }
+  const sni = sniOf(names)
+  if (program === 'apisix' && access.caFile !== undefined && sni === undefined)
+    tell(
+      'APISIX needs a DNS name that the certificates of all members contain: add one to tls.sans, then run: etcd-deploy up',
+    )
+  if (program === 'milvus')
+    tell('the variable ETCD_ENDPOINTS overrides etcd.endpoints: remove it from the environment of Milvus')
+  return clientSettings(program, access, cluster.version, sni)
+}
+
+/** Warns of members that `pki/` records but an old inventory lacks, because the output lacks their URLs. */
+function warnOfMissing({ cluster, store, tell }: LocalSession): void {
+  const missing = (store?.formed?.members ?? []).filter(
+    (member) => !cluster.nodes.some(({ name, peer }) => name === member.name || peer.address === member.peer.address),
+  )
+  for (const member of missing)
+    tell(
+      `the URL of ${member.name} is missing, because this member is not in the inventory; add it to nodes: ${nodeEntry(member.name, member)}`,
+    )
+}
+
+/** The usual directories for the client's files, beside the settings of each program. etcdctl uses the files in `pki/`. */
+const directories: Record<Program, string | undefined> = {
+  etcdctl: undefined,
+  'kube-apiserver': '/etc/kubernetes/pki/etcd',
+  kubeadm: '/etc/kubernetes/pki/etcd',
+  k3s: '/etc/rancher/k3s/etcd',
+  patroni: '/etc/patroni/etcd',
+  apisix: '/usr/local/apisix/conf/etcd',
+  milvus: '/milvus/configs/etcd',
+  haproxy: '/etc/haproxy/etcd',
+  dns: undefined,
+}
+
+function filesFor(session: LocalSession, options: EndpointsOptions): ClientFiles & { dir?: string } {
+  const { cluster } = session
+  const { for: program } = options
+  const isAsked = program !== undefined || options.dir !== undefined || options.client !== undefined
+  const needsNone = program === 'dns' || (program === 'haproxy' && !checksClientPort(cluster))
+  if (cluster.tls.mode === 'off' || !isAsked || needsNone) return { files: {} }
+  const store = needStore(session)
+  const usual = options.dir ?? (program && directories[program])
+  if (usual === undefined) return filesInPki(cluster, store, options.client)
+  const clients = candidates(store)
+  const client = options.client ?? clients.find((name) => name === program || clients.length === 1)
+  const dir = options.dir ?? cluster.deliveries?.find((each) => each.client === client)?.directory ?? usual
+  // Milvus does not start with TLS but without a certificate.
+  const tls = program === 'milvus' ? { ...cluster.tls, mode: 'mutual' as const } : cluster.tls
+  return { ...filesIn({ ...cluster, tls }, store, dir, client), dir }
+}
+
+interface ClientFiles {
+  /** Absent if TLS is off or the members require no client certificates. */
+  client?: string
+  files: Omit<ClientAccess, 'endpoints'>
+}
+
+/** Returns the paths of the files that `certs export` writes into `folder`, which may be on another machine. */
+export function filesIn({ tls }: Cluster, store: PkiStore, folder: string, wanted: string | undefined): ClientFiles {
+  const dir = resolve(folder)
+  const caFile = join(dir, 'ca.crt')
+  if (tls.mode === 'server') return { files: { caFile } }
+  if (wanted !== undefined) refuseReserved(wanted)
+  const client = usableClient(store, wanted) ?? onlyClient(store)
+  return { client, files: { caFile, certFile: join(dir, `${client}.crt`), keyFile: join(dir, `${client}.key`) } }
+}
+
+/** Returns the paths of the files in `pki/`, by default those of the admin. */
+function filesInPki({ tls }: Cluster, store: PkiStore, wanted: string | undefined): ClientFiles {
+  const caFile = trustedCa(store)
+  if (tls.mode === 'server') return { files: { caFile } }
+  const client = usableClient(store, wanted) ?? adminName
+  const leaf = newestOf(store, client)
+  if (leaf === undefined)
+    throw new DeployError({
+      message: `${store.folder} has no client certificate for ${client} yet`,
+      next: client === adminName ? 'create it with: etcd-deploy up' : issueIt(client),
+    })
+  const certFile = leafPath(store.folder, leaf)
+  return { client, files: { caFile, certFile, keyFile: certFile.replace(/\.crt$/, '.key') } }
+}
+
+function trustedCa({ trusted, authorities, folder }: PkiStore): string {
+  const [only, ...others] = authorities.filter(({ generation }) => trusted.includes(generation))
+  if (only !== undefined && others.length === 0) return join(folder, String(only.revision), 'ca.crt')
+  throw new DeployError({
+    message: 'clients must trust two CAs during a CA rotation, and pki/ has no file with both',
+    next: 'write such a file with etcd-deploy certs export NAME --format pem --out DIR, then add --dir DIR',
+  })
+}
+
+function issueIt(client: string): string {
+  return `issue it with: etcd-deploy certs issue ${client}`
+}
+
+function usableClient(store: PkiStore, name: string | undefined): string | undefined {
+  if (name === undefined) return undefined
+  const next = issueIt(name)
+  if (newestOf(store, name) === undefined) throw usageError(`no client certificate was issued for ${name}`, next)
+  if (isClientRevoked(store, { name, kind: 'client' }))
+    throw new DeployError({ message: `the client certificate of ${name} is revoked`, next })
+  return name
+}
+
+/** `monitoring` issues a certificate without being asked for one. No other program shall depend on it by accident. */
+function candidates(store: PkiStore): string[] {
+  return usableClients(store).filter((name) => name !== prometheusName)
+}
+
+function onlyClient(store: PkiStore): string {
+  const names = candidates(store)
+  const [only, ...others] = names
+  if (only === undefined)
+    throw new DeployError({
+      message: `no client certificate has been issued yet${usableClients(store).length > 0 ? ', except for Prometheus' : ''}`,
+      next: 'issue one with: etcd-deploy certs issue NAME; or add the client to tls.clients in the inventory and run etcd-deploy up',
+    })
+  if (others.length === 0) return only
+  throw usageError(
+    `several clients have certificates: ${names.join(', ')}`,
+    'select one with --client NAME, or add a client with the name of the program to tls.clients',
+  )
+}

@@ -1,0 +1,182 @@
+import { dirname } from 'node:path'
+
+import { exitCode, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
+import { readOperation, removeOperation, type OperationRecord } from '../../../engine/operation.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { converge } from '../../../engine/run.ts'
+import { openPki } from '../../../pki/open.ts'
+import { refuseUnwritable } from '../../../pki/writable.ts'
+import { checkDeletedData } from '../../../preflight/data/deleted.ts'
+import { downProvider } from '../../../session/down-provider.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { wrongHostProblems } from '../../../observe/identity.ts'
+import { vacantHostProblem, vacantHosts } from '../../../observe/vacant-hosts.ts'
+import { memberList, nameOf } from '../../../observe/members.ts'
+import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
+import { seeHosts } from '../../../observe/hosts.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { setAsideAt } from '../../../observe/archived-data.ts'
+import { recordPath } from '../../../preflight/operation/unfinished.ts'
+import {
+  fateAlone,
+  memberText,
+  unlistedAdvice,
+  unlistedMembers,
+  type UnlistedMember,
+} from '../../../preflight/unlisted-members.ts'
+import { confirmedOr, notConfirmed } from '../../../session/confirm.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
+import { contextOf, withSession, type Session } from '../../../session/session.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { isSamePlace } from '../../../pki/state.ts'
+import { endedCluster, endedWarning } from '../../../preflight/ended-members.ts'
+import { isSeenStopped, mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
+import { seeEnded } from '../../../session/forget-ended.ts'
+import { tellV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
+import { highestRevision } from '../../backups/restore/revision.ts'
+import { lacksBinaries } from './lacks-binaries.ts'
+import { dataFolders } from '../../../inventory/paths/data-folders.ts'
+
+export interface DownOptions extends ChangeOptions {
+  purge?: true
+  /** Names or IDs of members that `down` may ignore. */
+  without?: string
+}
+
+export function down(options: DownOptions): Promise<ExitCode> {
+  return withSession({ command: 'down' }, options, async (session) => {
+    const purge = options.purge === true
+    const { cluster, emit } = session
+    const recorded = await readOperation(recordPath(cluster))
+    // The last step records the end of the cluster in `pki/`. Fail now if it cannot be read or written.
+    const store = await openPki(cluster.pki.dir, cluster.name)
+    const clusterId = store?.formed?.clusterId
+    if (store?.formed !== undefined) refuseUnwritable(store.folder, 'the end of the cluster')
+    if (recorded !== undefined) refuseUnwritable(dirname(recordPath(cluster)), 'the end of the unfinished operation')
+    const without = new Set(options.without?.split(',').map((name) => name.trim()))
+    refuseReachable(session, without)
+    const before = await seeHosts(session)
+    // Check for hosts of another cluster first, because the next checks assume that all members belong to this one.
+    const foreign = reachedHosts(before).flatMap(([host, on]) => checkHostIsOurs(cluster, host, on, clusterId))
+    refuse(session, foreign.length > 0 || purge ? foreign : checkDeletedData(cluster, before), 'nothing was changed')
+    refuse(session, checkAddresses(cluster, before, without), 'nothing was changed')
+    await confirmUnlisted(session, before, without)
+    tellV2Keys(session, before)
+    await confirmed(session, purge, recorded, before)
+    const keepsBinaries = !purge && (await lacksBinaries(session, before))
+    const { default: playbook } = await import('../../../../playbooks/down.ts')
+    const context = contextOf({ ...session, on: undefined }, { allowDowntime: true })
+    const provider = downProvider(cluster, { without, clusterId, keepsBinaries })
+    const { seen } = await converge(playbook({ purge }).stages, provider, context)
+    for (const { hosts, folders } of setAsideAt(cluster, seen))
+      emit({ type: 'note', message: `${hosts.join(', ')}: the data is kept in ${folders.join(' and ')}` })
+    if (recorded !== undefined) await removeOperation(recordPath(cluster))
+    await closeCluster(session, seen, before)
+    return exitCode.done
+  })
+}
+
+/** Rejects `--without` for a reachable host, because `down` removes every member that it can reach. */
+function refuseReachable({ cluster, connections }: Session, without: ReadonlySet<string>): void {
+  const reachable = cluster.nodes.filter(({ name }) => without.has(name) && connections.get(name)?.kind === 'connected')
+  const [node] = reachable
+  if (node === undefined) return
+  throw usageError(
+    `--without ${node.name}: this host is reachable, so down removes its member too`,
+    `to remove only one member and keep the others: etcd-deploy member remove ${node.name}`,
+  )
+}
+
+/** With a wrong address, `down` would remove a member of another node, and the node's own member would keep running. */
+function checkAddresses(cluster: Cluster, seen: ObservedState, without: ReadonlySet<string>): Problem[] {
+  const vacant = vacantHosts(cluster, seen).filter(({ member }) => !without.has(member.id))
+  return [
+    ...wrongHostProblems(cluster, seen),
+    ...vacant.map((host) =>
+      vacantHostProblem(cluster, host, `or, if its host is lost: etcd-deploy down --without ${host.member.id}`),
+    ),
+  ]
+}
+
+/** Asks or refuses if etcd has members that are not in the inventory, because they would keep running. */
+async function confirmUnlisted(
+  { cluster, ask }: Session,
+  seen: ObservedState,
+  without: ReadonlySet<string>,
+): Promise<void> {
+  // A dead member can have the same name as a node. Then `--without` needs its ID.
+  const labelOf = (member: UnlistedMember): string => nameOf(cluster, seen, member)
+  const ignored = unlistedMembers(cluster, seen).filter(
+    (member) => !without.has(member.id) && !without.has(labelOf(member)),
+  )
+  if (ignored.length === 0) return
+  const total = memberList(seen)?.length ?? 0
+  const names = ignored.map(memberText).join(', ')
+  const [verb, pronoun] = ignored.length === 1 ? ['is', 'it'] : ['are', 'them']
+  const fate = `${names} ${fateAlone(seen, ignored)}`
+  const flag = `--without ${ignored.map(labelOf).join(',')}`
+  await confirmedOr(
+    ask,
+    { question: `${names} ${verb} not in the inventory. ${fate}. Remove only the others?`, flag },
+    refusedError({
+      message: `down would remove only ${total - ignored.length} of ${total} members, because the inventory lacks ${names}`,
+      tried: "compare etcd's member list with the inventory",
+      answered: `${fate}, and its host cannot join another cluster before down has cleaned it up`,
+      next: [
+        ...ignored.flatMap((member) => unlistedAdvice(cluster, seen, member)),
+        `or ignore ${pronoun}: etcd-deploy down ${flag}`,
+      ],
+    }),
+  )
+}
+
+async function confirmed(
+  { cluster, ask }: Session,
+  purge: boolean,
+  recorded: OperationRecord | undefined,
+  seen: ObservedState,
+): Promise<void> {
+  const names = cluster.nodes.map(({ name }) => name).join(', ')
+  const folders = dataFolders(
+    cluster,
+    cluster.nodes.map(({ name }) => name),
+  )
+  const fate = purge
+    ? `It DELETES all data in ${folders.all.join(' and ')}, including older data that was renamed.`
+    : `Its data is renamed and kept in ${folders.data.join(' and ')}.`
+  const also = recorded === undefined ? '' : ` This also cancels the unfinished operation ${recorded.name}.`
+  const v2 = v2Sentence(v2KeysOf(seen))
+  const question = `down stops the cluster ${cluster.name} and removes it from ${names}. ${fate}${also}${v2 === undefined ? '' : ` Also, ${v2}.`}`
+  if (await ask.typed(question, cluster.name, '--yes')) return
+  throw notConfirmed()
+}
+
+/**
+ * Records in `pki/` that the cluster was removed, so that a new one can be created, and which of its members may still run. `before` is the
+ * state before `down`, when etcd could still list its members. It excludes members that were removed earlier.
+ */
+export async function closeCluster(session: Session, seen: ObservedState, before: ObservedState = seen): Promise<void> {
+  const { cluster } = session
+  const store = await openPki(cluster.pki.dir, cluster.name)
+  if (store === undefined) return
+  await store.rememberEtcdRevision(highestRevision(before))
+  const endsPresent = !areOfEnded(before, store)
+  const recorded =
+    store.formed === undefined || !endsPresent ? [] : (store.formed.members ?? membersByCertificate(cluster, store))
+  const members = recorded.filter((member) => mayStillBeMember(cluster, member, before))
+  const unseen = [...members, ...store.ended].filter((member) => !isSeenStopped(cluster, seen, member))
+  const states = await seeEnded(session, unseen)
+  const running = unseen.filter((member) => states.get(member) !== 'stopped')
+  const isRunning = (member: (typeof running)[number]): boolean => running.some((each) => isSamePlace(each, member))
+  if (endsPresent) await store.close(new Date(), members.filter(isRunning))
+  await store.forgetEnded((member) => !isRunning(member))
+  for (const { message, next } of store.ended.map((member) => endedWarning(cluster, member, 'may still run')))
+    session.emit({ type: 'warning', message, next })
+}
+
+/** Returns true if the hosts had only members of clusters that were removed before. Then the current cluster still runs on other hosts. */
+function areOfEnded(before: ObservedState, store: PkiStore): boolean {
+  const ids = reachedHosts(before).flatMap(([, { formed }]) => (formed === undefined ? [] : [formed.clusterId]))
+  return ids.length > 0 && ids.every((id) => endedCluster(store, id) !== undefined)
+}

@@ -1,0 +1,113 @@
+import { basename, dirname, resolve } from 'node:path'
+
+import { combineErrors, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { examineInventory, refusal } from '../../../inventory/resolve.ts'
+import { sourceText } from '../../../inventory/source/print.ts'
+import { checkPlace, createInventory } from '../../../session/inventory/create.ts'
+import { createAsk } from '../../../ui/ask.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { toExitCode } from '../../../session/print-error.ts'
+import { answersOf, type InitOptions, type Raw } from '../../../session/inventory/answers.ts'
+import { onInterrupt } from '../../../session/interrupt.ts'
+import { givenFlags } from '../../../session/options.ts'
+import { addOwnDependency, addTypesOf, ownInstallation, type EditorHelp } from './editor-help.ts'
+import { secretReader } from '../../../session/secrets.ts'
+import { wordFailure } from '../../../session/print-error.ts'
+import { releaseProblems } from '../../../preflight/releases/problems.ts'
+import { initialSettings } from './settings.ts'
+import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
+
+/** Creates an inventory from flags and answers, after testing its hosts and reading it back. */
+export function init(options: InitOptions, version: string): Promise<ExitCode> {
+  return toExitCode(options, async () => {
+    const file = resolve(options.inventory ?? 'inventory.ts')
+    await checkPlace(file)
+    const interruption = new AbortController()
+    const stopListening = onInterrupt(interruption)
+    const { signal } = interruption
+    const ask = createAsk({ given: givenFlags(options), signal, aside: (work) => work() })
+    const print = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
+    const isAttended = process.stdin.isTTY && process.stderr.isTTY
+    const examined = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
+    const answered = await answersOf(options, {
+      file,
+      ask: isAttended ? ask : undefined,
+      problemsOf: (some) => {
+        const found = examined(some)
+        return found.kind === 'wrong' ? found.problems : []
+      },
+      print,
+    })
+    const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup }
+    const found = examined(raw)
+    if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
+    const { cluster } = found
+    for (const warning of cluster.warnings) print(`! ${warning}`)
+    for (const { error } of releaseProblems(cluster.version)) [`! ${error.message}`, ...error.next].forEach(print)
+    const trying = { options, ask, reveal: secretReader(ask), signal, print }
+    const hosts = options.try === false ? undefined : await testHosts(cluster, trying, isAttended)
+    await createInventory(file, inventoryText(raw), cluster)
+    const home = ownInstallation()
+    const folder = dirname(file)
+    const help = home === undefined ? await addOwnDependency(folder, version) : await addTypesOf(home, folder)
+    stopListening()
+    if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, help))}\n`)
+    else for (const line of outcome(file, help)) print(line)
+    return exitCode.done
+  })
+}
+
+/** Written out, so that users see that the hosts save backups, and can change it. */
+const backup = { every: '6h', keep: { last: 8, daily: 14, weekly: 8 }, test: '7d' }
+
+/** Tests the hosts. If one is not ready, writes nothing unless the user confirms it. */
+async function testHosts(cluster: Cluster, trying: Trying, isAttended: boolean): Promise<TriedHost[]> {
+  const { ready, problems } = await tryHosts(cluster, trying)
+  for (const { host, where, architecture, systemd } of ready)
+    trying.print(`✔ ${host} (${where}): root access, ${architecture}, systemd ${systemd}`)
+  if (problems.length === 0) return ready
+  const failure = combineErrors(problems, `${problems.length} of ${cluster.nodes.length} hosts are not ready`)
+  if (!isAttended) {
+    trying.print('no inventory was written; to write it without these checks, add --no-try')
+    throw failure
+  }
+  await wordFailure(failure)
+  if (await trying.ask.confirm('Write the inventory anyway?', '--no-try')) return ready
+  throw refusedError({ message: 'nothing was written' })
+}
+
+function inventoryText(raw: Raw): string {
+  return `import { defineInventory } from 'etcd-deploy'
+
+// \`etcd-deploy inventory\` shows all values with their defaults, \`etcd-deploy plan\` shows what \`up\` would change.
+export default defineInventory(${sourceText(raw)})
+`
+}
+
+function outcome(file: string, { kind, file: helping, advice }: EditorHelp): string[] {
+  const named = basename(file) === 'inventory.ts' ? '' : ` -i ${basename(file)}`
+  return [
+    `✔ ${file}: written`,
+    ...(kind === 'written' ? [`✔ ${helping}: written`] : []),
+    ...(advice === undefined ? [] : [`for code completion in your editor, ${advice}`]),
+    `next: etcd-deploy plan${named}, then etcd-deploy up${named}`,
+  ]
+}
+
+/** The output of `init --json`. */
+export interface InitJson {
+  v: 1
+  type: 'init'
+  cluster: string
+  /** The path of the new inventory. */
+  file: string
+  /** Null with `--no-try`. */
+  hosts: TriedHost[] | null
+  /** The package.json or tsconfig.json that leads editors to the types of etcd-deploy, or should. */
+  package: { file: string; etcdDeploy: EditorHelp['kind'] }
+}
+
+function initJson({ file, name }: Cluster, hosts: TriedHost[] | undefined, { kind, file: path }: EditorHelp): InitJson {
+  return { v: 1, type: 'init', cluster: name, file, hosts: hosts ?? null, package: { file: path, etcdDeploy: kind } }
+}

@@ -1,0 +1,110 @@
+import { stat } from 'node:fs/promises'
+import { basename, resolve } from 'node:path'
+
+import { readOperation } from '../../../engine/operation.ts'
+import { converge } from '../../../engine/run.ts'
+import { exitCode, usageError, combineErrors, type ExitCode } from '../../../base/errors.ts'
+import type { Playbook } from '../../../api/playbook.ts'
+import { withPlaybook } from '../../../session/with-playbook.ts'
+import { hostsProvider, type HostsProvider } from '../../../session/hosts-provider.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { openProvider, type EtcdProvider } from '../../../session/etcd-provider.ts'
+import { recordPath } from '../../../preflight/operation/unfinished.ts'
+import { askBeforeDowntime } from '../../../session/ask-before-downtime.ts'
+import { askBeforeOlderFiles } from '../../../session/ask-before-older-files.ts'
+import { toExitCode } from '../../../session/print-error.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
+import { answerPlan, planWaves } from '../../../session/plan-waves.ts'
+import { contextOf, withSession, type Session } from '../../../session/session.ts'
+import { loadModule } from '../../../inventory/load-module.ts'
+import { checkedStage } from './validate-step.ts'
+import { playbookProblems, isRecord } from './validate-playbook.ts'
+
+export interface RunPlaybookOptions extends ChangeOptions {
+  dryRun?: true
+}
+
+/** Runs a playbook of the user with the same engine, lock and quorum check as every command. */
+export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<ExitCode> {
+  return toExitCode(options, async () => {
+    const playbook = await loadPlaybook(path)
+    return withSession({ command: `run ${playbook.name}` }, options, async (session) => {
+      const { provider, toBeMade } = await providerOf(session, playbook)
+      if (options.dryRun === true) {
+        const { seen, waves } = await planWaves(session, provider, playbook.stages)
+        await answerPlan(session, options, { inPki: await toBeMade(seen), waves })
+        return exitCode.done
+      }
+      askBeforeDowntime(provider, playbook.stages, session, options)
+      await converge(playbook.stages, provider, contextOf(session, options))
+      return exitCode.done
+    })
+  })
+}
+
+/** Returns the provider with the probes and the check of the playbook. `toBeMade` lists the changes in `pki/`. */
+async function providerOf(
+  session: Session,
+  playbook: Playbook,
+): Promise<{ provider: EtcdProvider | HostsProvider; toBeMade(seen: ObservedState): Promise<readonly string[]> }> {
+  const { cluster } = session
+  if (playbook.about === 'hosts') {
+    const hosts = hostsProvider(cluster, await readOperation(recordPath(cluster)))
+    return { provider: withPlaybook(hosts, playbook, cluster), toBeMade: () => Promise.resolve([]) }
+  }
+  const etcd = await openProvider(session)
+  askBeforeOlderFiles(etcd, playbook.stages, session)
+  return { provider: withPlaybook(etcd, playbook, cluster), toBeMade: (seen) => etcd.toBeMade(seen) }
+}
+
+/** Loads a playbook of the user in the same way as an inventory, and reports all its problems before any connection. */
+async function loadPlaybook(path: string): Promise<Playbook> {
+  const { module, file } = await loadModule(await fileAt(path), 'playbook')
+  if (!('default' in module)) {
+    const named = Object.keys(module).filter((name) => name !== 'module.exports')
+    const next = `export default definePlaybook({ … })${named.length > 0 ? ` (it exports ${named.join(', ')})` : ''}`
+    throw usageError(`${file} has no default export`, next)
+  }
+  const exported = withCurrentFields(module['default'])
+  const problems = playbookProblems(exported)
+  if (problems.length > 0) {
+    const next = 'see docs/playbooks.md'
+    const errors = problems.map((problem) => usageError(`${basename(file)}: ${problem}`, next))
+    throw combineErrors(errors, `${file} has ${errors.length} problems`)
+  }
+  const playbook = exported as Playbook
+  return { ...playbook, stages: playbook.stages.map(checkedStage) }
+}
+
+async function fileAt(path: string): Promise<string> {
+  const file = resolve(path)
+  const found = await stat(file).catch(() => undefined)
+  const why =
+    found === undefined
+      ? `${file} does not exist`
+      : !found.isFile() || !/\.m?[jt]s$/.test(file)
+        ? `${file} is no TypeScript or JavaScript file, so it cannot be a playbook`
+        : undefined
+  if (why !== undefined) throw usageError(why)
+  return file
+}
+
+/** Step fields of the first release, with their current names. */
+const currentNames: Partial<Record<string, string>> = { look: 'probe', alone: 'barrier', onlyIn: 'reservedFor' }
+
+/** Renames old step fields of an exported playbook. It does not change values of another shape, because `playbookProblems` reports them. */
+export function withCurrentFields(exported: unknown): unknown {
+  return mapList(exported, 'stages', (stage) => mapList(stage, 'steps', renamed))
+}
+
+function mapList(owner: unknown, key: string, change: (one: unknown) => unknown): unknown {
+  if (!isRecord(owner) || !Array.isArray(owner[key])) return owner
+  const list: unknown[] = owner[key]
+  const changed = list.map(change)
+  return changed.every((one, index) => one === list[index]) ? owner : { ...owner, [key]: changed }
+}
+
+function renamed(step: unknown): unknown {
+  if (!isRecord(step) || !Object.keys(step).some((field) => field in currentNames)) return step
+  return Object.fromEntries(Object.entries(step).map(([field, value]) => [currentNames[field] ?? field, value]))
+}

@@ -1,0 +1,60 @@
+import type { EtcdChange } from '../../desired/state.ts'
+import { apply } from '../../engine/apply.ts'
+import { takeLocks, type Locks } from '../../engine/locks.ts'
+import { combineErrors } from '../../base/errors.ts'
+import type { NodeName } from '../../inventory/model.ts'
+import { contextOf, type Session } from '../../session/session.ts'
+
+/** Holds the lock of each host separately: one host loses its lock in a reboot, while the others keep other controllers out. */
+export class LockedHosts {
+  /** Its signal also aborts if a lock is lost unexpectedly. */
+  readonly session: Session
+  readonly #held = new Map<NodeName, Locks>()
+  readonly #lost = new AbortController()
+  #rebooting: NodeName | undefined
+  #waves = 0
+
+  private constructor(session: Session) {
+    this.session = { ...session, signal: AbortSignal.any([session.signal, this.#lost.signal]) }
+  }
+
+  static async during<T>(session: Session, work: (hosts: LockedHosts) => Promise<T>): Promise<T> {
+    const locked = new LockedHosts(session)
+    const hosts = [...session.connections].flatMap(([name, { kind }]) => (kind === 'connected' ? [name] : []))
+    try {
+      // In a fixed order, so that one of two controllers gets all locks.
+      for (const name of hosts.toSorted()) await locked.#take(name)
+      session.emit({ type: 'lock-taken', hosts })
+      return await work(locked)
+    } finally {
+      await Promise.all([...locked.#held.values()].map((locks) => locks.release()))
+      if (locked.#held.size > 0) session.emit({ type: 'lock-released', hosts: [...locked.#held.keys()] })
+    }
+  }
+
+  async apply(wave: EtcdChange[]): Promise<void> {
+    this.session.signal.throwIfAborted()
+    const { failures } = await apply({ ...contextOf(this.session), probes: () => [] }, wave, ++this.#waves)
+    if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
+  }
+
+  /** `reboot` must leave a new connection in the session. */
+  async across(name: NodeName, reboot: () => Promise<void>): Promise<void> {
+    this.#rebooting = name
+    await reboot()
+    await this.#held.get(name)?.release()
+    this.#rebooting = undefined
+    await this.#take(name)
+    this.session.emit({ type: 'lock-taken', hosts: [name] })
+  }
+
+  async #take(name: NodeName): Promise<void> {
+    const { connections, fence } = this.session
+    const only = new Map([...connections].filter(([each]) => each === name))
+    const locks = await takeLocks(only, fence, { ...contextOf(this.session), emit: () => {}, probes: () => [] })
+    this.#held.set(name, locks)
+    locks.lost.addEventListener('abort', () => {
+      if (this.#rebooting !== name) this.#lost.abort(locks.lost.reason)
+    })
+  }
+}

@@ -1,0 +1,55 @@
+import { usageError } from '../../../base/errors.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { withHostOutput, type HostOutputOptions } from '../../../session/host-output-session.ts'
+import { runOnHosts } from '../run-on-hosts.ts'
+
+export interface LogsOptions extends HostOutputOptions {
+  follow?: true
+  since?: string
+}
+
+export function logs(options: LogsOptions): Promise<number> {
+  return withHostOutput({ command: 'logs' }, options, (hosts) => {
+    const words = journalWords(hosts.cluster.service.name, options)
+    return runOnHosts(hosts, words, {
+      what: 'read the journal',
+      json: options.json === true,
+      isJournal: options.follow !== true,
+    })
+  })
+}
+
+/** Uses UTC, because the hosts may have different time zones. */
+export function journalWords(service: string, { follow, since }: Pick<LogsOptions, 'follow' | 'since'>): string[] {
+  return [
+    'sh',
+    '-c',
+    readLog,
+    'logs',
+    `${service}.service`,
+    since === undefined ? '100' : '+1',
+    follow === true ? '-F' : '',
+    '--no-pager',
+    '--quiet',
+    '--utc',
+    '--output=short-iso',
+    ...(since === undefined ? ['--lines=100'] : ['--lines=all', `--since=${sinceWord(since)}`]),
+    ...(follow === true ? ['--follow'] : []),
+  ]
+}
+
+const readLog = shellFile(import.meta.url, './read-log.sh')
+
+/** Converts `10m` and times with a time zone, which older versions of journalctl reject. */
+function sinceWord(since: string): string {
+  if (/^(\d+(\.\d+)?(s|m|h|d|w))+$/.test(since)) return `-${since}`
+  if (/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:?\d\d)$/.test(since)) {
+    const ms = Date.parse(since)
+    if (Number.isFinite(ms)) return `@${Math.floor(ms / 1000)}`
+  }
+  if (since.trim() !== '') return since
+  throw usageError(
+    '--since: the time is empty',
+    "examples: --since 10m, --since '2026-11-21 12:00', --since 2026-11-21T12:00:00Z",
+  )
+}

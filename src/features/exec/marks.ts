@@ -1,0 +1,83 @@
+import type { EtcdChange } from '../../desired/state.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
+import type { Probe } from '../../engine/playbook.ts'
+import { layoutOf } from '../../etcd/layout.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { turnOf } from '../../observe/members.ts'
+import { answerOf, ownProbe } from '../../observe/probe/answers.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { hostChange } from '../../steps/host-change.ts'
+import type { Job } from './rolling-job.ts'
+
+/** Nothing else on a host shows whether the command has run there, so each host keeps a mark with the ID of the run and its phase. */
+const phases = ['must-run', 'must-reboot', 'shutting-down', 'must-start', 'done'] as const
+export type Phase = (typeof phases)[number] | 'waits'
+
+export function markProbe(cluster: Cluster, record: OperationRecord): Probe {
+  return ownProbe({ name: 'mark', script: { text: readMark, args: [pathOf(cluster), String(record.args['id'])] } })
+}
+
+export function phaseIn(stdout: string | undefined): Phase {
+  return phases.find((phase) => phase === stdout?.trim()) ?? 'waits'
+}
+
+export function phaseOf(seen: ObservedState, name: NodeName): Phase {
+  const on = reached(seen, name)
+  return phaseIn(on && answerOf(on, 'mark')?.stdout)
+}
+
+export function hasTurn(seen: ObservedState, name: NodeName): boolean {
+  return phaseOf(seen, name).startsWith('must-')
+}
+
+/** The hosts that are not done, in their order: one that an earlier run has begun, the followers, the leader. */
+export function hostsLeft({ on }: Pick<Job, 'on'>, seen: ObservedState): NodeName[] {
+  const turns = new Map(reachedHosts(seen).map(([name, host]) => [name, hasTurn(seen, name) ? -1 : turnOf(host)]))
+  return [...seen.hosts.keys()]
+    .filter((name) => on?.includes(name) !== false && phaseOf(seen, name) !== 'done')
+    .toSorted((a, b) => (turns.get(a) ?? 0) - (turns.get(b) ?? 0))
+}
+
+/** With `may-reboot`, the host chooses between `must-reboot` and `must-start`. */
+export function setMark(
+  cluster: Cluster,
+  record: OperationRecord,
+  host: NodeName,
+  phase: keyof typeof reasons,
+): EtcdChange {
+  const script = { text: writeMark, args: [pathOf(cluster), String(record.args['id']), phase] }
+  return hostChange(host, {
+    what: 'record the progress',
+    why: reasons[phase],
+    script,
+    timeoutMs: 600_000,
+    after: () => ({}),
+  })
+}
+
+const reasons = {
+  'must-run': 'its turn begins',
+  'must-reboot': 'it reboots next',
+  'may-reboot': 'it reboots next if an update needs it',
+  'must-start': 'the command has ended',
+  done: 'this host is done',
+}
+
+export function removeMark(cluster: Cluster, host: NodeName): EtcdChange {
+  const script = { text: 'rm -f -- "$1" "$1.new"', args: [pathOf(cluster)] }
+  return hostChange(host, {
+    what: 'forget the progress',
+    why: 'the run has ended',
+    script,
+    timeoutMs: 10_000,
+    after: () => ({}),
+  })
+}
+
+function pathOf(cluster: Cluster): string {
+  return `${layoutOf(cluster).stateDir}/rolling`
+}
+
+const readMark = shellFile(import.meta.url, './read-mark.sh')
+const writeMark = shellFile(import.meta.url, './write-mark.sh')

@@ -1,0 +1,79 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { hostOf } from '../../engine/observe.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
+import { scriptFailure } from '../../engine/script-failure.ts'
+import { task } from '../../engine/task.ts'
+import { DeployError, exitCode } from '../../base/errors.ts'
+import type { Node } from '../../inventory/model.ts'
+import type { Reconnect, Session } from '../../session/session.ts'
+import { durationText } from '../../ui/units.ts'
+import { markProbe, phaseIn, type Phase } from './marks.ts'
+
+interface Rebooting {
+  session: Session
+  record: OperationRecord
+  reconnect: Reconnect
+}
+
+/** Reboots a host, and waits until it answers with another boot ID. */
+export function reboot(run: Rebooting, node: Node): Promise<void> {
+  const { connections, emit, signal, fence } = run.session
+  const { name } = node
+  return task(emit, { id: `reboot-${name}`, what: `${name}: reboot the host` }, async () => {
+    const options = { what: 'reboot the host', signal, fence, timeoutMs: 30_000 }
+    // The shutdown may end the connection or the script before the answer arrives.
+    const result = await hostOf(connections, name)
+      .run([{ text: 'systemctl reboot' }], options)
+      .catch(() => undefined)
+    const failed = result?.blocks[0]?.code === 1
+    // Programs can delay a shutdown for some seconds before systemd begins it.
+    const untilMs = Date.now() + (failed ? 0 : 45_000)
+    do {
+      await sleep(1000, undefined, { signal })
+      if ((await awaitHost(run, node)) !== 'must-reboot') return
+    } while (Date.now() < untilMs)
+    const stderr = result?.stderr.trim() || 'the host still has the same boot ID, and does not shut down'
+    throw new DeployError(scriptFailure(name, options.what, { code: 1, stderr }))
+  })
+}
+
+/** Waits until a host answers and does not shut down. Returns its phase. */
+export async function awaitHost(run: Rebooting, { name, timeouts }: Node): Promise<Phase> {
+  const { emit, signal } = run.session
+  const [beganMs, patienceMs] = [Date.now(), Math.max(20 * 60_000, timeouts.startMs)]
+  let before: Error | undefined
+  for (let tries = 1; ; tries++) {
+    const answer = await readPhase(run, name).catch((error: Error) => error)
+    signal.throwIfAborted()
+    if (!(answer instanceof Error) && answer !== 'shutting-down') return answer
+    const state = answer instanceof Error ? answer.message : 'it shuts down'
+    // Waiting does not help after a changed host key, nor after a refused password, which is not tried again.
+    if (answer === before || (answer instanceof DeployError && answer.exitCode !== exitCode.failed)) throw answer
+    if (Date.now() - beganMs > patienceMs)
+      throw new DeployError({
+        host: name,
+        message: `the host is not back after ${durationText(patienceMs)}`,
+        tried: 'log in after the reboot',
+        answered: state,
+        next: 'check its console; once it is back, run the same command again to resume',
+      })
+    emit({ type: 'progress', id: `reboot-${name}`, host: name, what: 'wait for the host', state })
+    // Firewalls such as ufw ban an address after six connections in 30 s.
+    await sleep(Math.min(10_000, 2000 * tries), undefined, { signal })
+    if (!(answer instanceof Error)) continue
+    before = answer
+    await run.reconnect(name)
+  }
+}
+
+async function readPhase(
+  { session: { cluster, connections, signal }, record }: Rebooting,
+  name: string,
+): Promise<Phase> {
+  const options = { what: 'read the boot ID', signal, timeoutMs: 15_000 }
+  const { blocks, stderr } = await hostOf(connections, name).run([markProbe(cluster, record).script], options)
+  const { code = -1, stdout } = blocks[0] ?? {}
+  if (code !== 0) throw new DeployError(scriptFailure(name, options.what, { code, stderr }))
+  return phaseIn(stdout)
+}

@@ -1,0 +1,107 @@
+import { randomUUID } from 'node:crypto'
+
+import { operationNames } from '../../engine/operation-names.ts'
+import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import { refusal, type Problem } from '../../engine/problem.ts'
+import { usageError, type ExitCode } from '../../base/errors.ts'
+import { seeHosts } from '../../observe/hosts.ts'
+import { abortLine, recordPath } from '../../preflight/operation/unfinished.ts'
+import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import { namedInventory } from '../../session/options.ts'
+import { warnOfUnfinished } from '../../session/run-stages.ts'
+import { withSession, type Reconnect, type Session } from '../../session/session.ts'
+import { LockedHosts } from './locked-hosts.ts'
+import { confirmOtherEtcds, etcdCountProbe } from './other-etcds.ts'
+import { awaitHost } from './reboot.ts'
+import { commandLineOf, recordedJob, type Job } from './rolling-job.ts'
+import { cancelTurns, takeTurns } from './turns.ts'
+
+export interface RollingOptions extends OperationOptions {
+  sudo?: true
+  reboot?: true | 'if-needed'
+}
+
+const name = operationNames.execRolling
+
+/** Runs a command on one host after the other, each while its member is stopped. */
+export function execRolling(words: readonly string[], options: RollingOptions): Promise<ExitCode> {
+  const hasWork = words.length > 0 || options.reboot !== undefined
+  return withSession({ command: name, printsHostOutput: true }, options, (session, reconnect) => {
+    const { on } = session
+    const reboot = options.reboot === true ? 'always' : (options.reboot ?? 'never')
+    const job = { words, sudo: options.sudo === true, reboot, on: on === undefined ? null : [...on] } as const
+    if (!hasWork && (job.sudo || on !== undefined))
+      throw usageError('--sudo and --on need a command', 'an unfinished run keeps its own options')
+    return runOperation(session, options, {
+      name,
+      suspend: suspendRotation,
+      observe: () => seeHosts(session, [etcdCountProbe]),
+      decide: (found) => Promise.resolve(decide(session, { options, reconnect }, hasWork ? job : undefined, found)),
+    })
+  })
+}
+
+function decide(
+  session: Session,
+  { options, reconnect }: { options: RollingOptions; reconnect: Reconnect },
+  typed: Job | undefined,
+  { own, suspended, seen }: Found,
+): Plan | undefined {
+  const { cluster, emit } = session
+  const cancels = options.abort === true
+  if (own === undefined && (cancels || options.continue === true)) {
+    emit({ type: 'note', message: `no ${name} is unfinished` })
+    return undefined
+  }
+  const finish = `etcd-deploy ${name} --continue${namedInventory(options)}`
+  const record = own ?? beginOperation({ name, args: { id: randomUUID(), ...typed }, finish }, suspended)
+  return {
+    record,
+    check: async () =>
+      own === undefined || cancels ? [] : checkSameJob(own, typed, await readOperation(recordPath(cluster))),
+    ask: async () => {
+      if (own === undefined && recordedJob(record).reboot !== 'never') await confirmOtherEtcds(session, seen)
+    },
+    run: async (_, { intent }) => {
+      try {
+        // The interrupted run may have left a host in the middle of its reboot.
+        if (own !== undefined && !cancels && recordedJob(own).reboot !== 'never')
+          for (const node of cluster.nodes) await awaitHost({ session, record, reconnect }, node)
+        await LockedHosts.during(session, (hosts) =>
+          (cancels ? cancelTurns : takeTurns)({ hosts, intent, options, reconnect }),
+        )
+        return { seen }
+      } catch (error) {
+        await warnOfUnfinished(session)
+        throw error
+      }
+    },
+    report: () => Promise.resolve(),
+  }
+}
+
+/** Without a typed command, only the controller's own record counts: one host must not be able to choose a command for the others. */
+export function checkSameJob(
+  own: OperationRecord,
+  typed: Job | undefined,
+  local: OperationRecord | undefined,
+): Problem[] {
+  const line = commandLineOf(recordedJob(own))
+  const meant = typed ?? (local && recordedJob(local))
+  if (meant !== undefined && commandLineOf(meant) === line) return []
+  return refusal({
+    message:
+      typed === undefined
+        ? `another controller has begun this ${name}, so its command must be typed again`
+        : `an ${name} with another command or other options is unfinished`,
+    tried: 'compare the command line with the operation record',
+    answered: `started at ${own.since} by ${own.controller}`,
+    next: [
+      local === undefined
+        ? 'finish it with the same command; operation.json in /var/lib/etcd-deploy on the hosts has its words'
+        : `finish it, with the earlier command: ${own.finish}`,
+      `or cancel it, before you run another command: ${abortLine(own)}`,
+    ],
+  })
+}

@@ -1,0 +1,129 @@
+import { DeployError, exitCode, combineErrors } from '../../base/errors.ts'
+import { commandTimeout } from '../../inventory/timeouts.ts'
+import { colorsOf, type Colors } from '../../ui/colors.ts'
+import { wordError } from '../../ui/errors.ts'
+import { hostLines, linesForPeople, linesForPrograms } from '../../ui/host-lines.ts'
+import { jsonLine } from '../../ui/json.ts'
+import { countText } from '../../ui/units.ts'
+import type { HostOutputSession } from '../../session/host-output-session.ts'
+import { answerFailure } from '../../session/print-error.ts'
+import { cleanLine } from '../../ui/text.ts'
+import type { Connection, OutputStream, StreamEnd } from '../../host/host.ts'
+
+/** Runs a command on all hosts and prints their output. Returns the highest exit code, with 1 for an unreachable host. */
+export async function runOnHosts(
+  { cluster, connections, signal, write }: HostOutputSession,
+  words: readonly string[],
+  { what, json, isJournal = false }: { what: string; json: boolean; isJournal?: boolean },
+): Promise<number> {
+  const hosts = [...connections.keys()]
+  const colors = { stdout: await colorsOf('stdout'), stderr: await colorsOf('stderr') }
+  const lines = hostLines({ hosts, write, isJournal, form: json ? linesForPrograms() : linesForPeople(hosts, colors) })
+  const outcomes = await streamAll(connections, words, {
+    what,
+    signal,
+    timeoutMs: commandTimeout(cluster),
+    onOutput: lines.add,
+    onEnd(host, outcome) {
+      lines.end(host)
+      if (json && outcome.kind === 'exit')
+        void write('stdout', jsonLine({ type: 'exit', host, exitCode: outcome.code }, new Date()))
+    },
+  })
+  const code = worst([...outcomes.values()])
+  if (!json) printOutcomes(outcomes, colors.stderr, write)
+  else {
+    for (const outcome of outcomes.values()) if (outcome.kind === 'failed') answerFailure(outcome.error)
+    void write('stdout', jsonLine({ type: 'end', exitCode: code }, new Date()))
+  }
+  return code
+}
+
+function printOutcomes(
+  outcomes: ReadonlyMap<string, HostOutcome>,
+  colors: Colors,
+  write: HostOutputSession['write'],
+): void {
+  const errors = [...outcomes.values()].flatMap((outcome) => (outcome.kind === 'failed' ? [outcome.error] : []))
+  const expected = errors.filter((error) => error instanceof DeployError)
+  const others = errors.filter((error) => !(error instanceof DeployError))
+  const all = `${errors.length} of ${countText(outcomes.size, 'host')} did not answer`
+  const texts = [
+    ...outcomeLines(outcomes, colors),
+    ...(expected.length === 0 ? [] : [wordError(combineErrors(expected, all), colors)]),
+    ...others.map((error) => wordError(error, colors)),
+  ]
+  for (const text of texts) void write('stderr', `${text}\n`)
+}
+
+function worst(outcomes: readonly HostOutcome[]): number {
+  const codes = outcomes.map((outcome): number => {
+    if (outcome.kind === 'exit') return outcome.code
+    return outcome.kind === 'failed' ? exitCode.failed : exitCode.interrupted
+  })
+  return Math.max(exitCode.done, ...codes)
+}
+
+/** Lists the hosts where a command failed, with one line for each exit code. */
+function outcomeLines(outcomes: ReadonlyMap<string, HostOutcome>, colors: Colors): string[] {
+  const codes = Map.groupBy(
+    [...outcomes].flatMap(([host, outcome]) => (outcome.kind === 'exit' ? [{ host, code: outcome.code }] : [])),
+    ({ code }) => code,
+  )
+  const unsure = [...outcomes].filter(([, outcome]) => outcome.kind === 'interrupted' && !outcome.ended)
+  const names = (hosts: readonly string[]): string => colors.bold(cleanLine(hosts.join(', ')))
+  return [
+    ...[...codes]
+      .filter(([code]) => code !== 0)
+      .toSorted(([a], [b]) => a - b)
+      .map(([code, same]) => `${colors.red('✖')} ${names(same.map(({ host }) => host))}: exit code ${code}`),
+    ...(unsure.length === 0
+      ? []
+      : [
+          `${colors.yellow('!')} ${names(unsure.map(([host]) => host))}: interrupted, but the host did not confirm it: the command may still be running`,
+        ]),
+  ]
+}
+
+/** How a command ended on one host. `failed`: the host was unreachable, or the connection was lost. */
+type HostOutcome = StreamEnd | { kind: 'failed'; error: Error }
+
+interface StreamAll {
+  what: string
+  signal: AbortSignal
+  timeoutMs(host: string): number
+  onOutput: (host: string, stream: OutputStream, bytes: Uint8Array) => Promise<void> | undefined
+  onEnd: (host: string, outcome: HostOutcome) => void
+}
+
+/** Runs one command on all hosts in parallel. A failed or unreachable host does not delay the others. */
+async function streamAll(
+  connections: ReadonlyMap<string, Connection>,
+  words: readonly string[],
+  { what, signal, timeoutMs, onOutput, onEnd }: StreamAll,
+): Promise<Map<string, HostOutcome>> {
+  const outcomes = await Promise.all(
+    [...connections].map(async ([name, connection]): Promise<[string, HostOutcome]> => {
+      const outcome = await on(name, connection)
+      onEnd(name, outcome)
+      return [name, outcome]
+    }),
+  )
+  return new Map(outcomes)
+
+  async function on(name: string, connection: Connection): Promise<HostOutcome> {
+    if (connection.kind === 'unreachable') return { kind: 'failed', error: connection.error }
+    try {
+      return await connection.host.stream(words, {
+        what,
+        signal,
+        timeoutMs: timeoutMs(name),
+        onOutput: (stream, bytes) => onOutput(name, stream, bytes),
+      })
+    } catch (error) {
+      // The command had not started on this host.
+      if (signal.aborted) return { kind: 'interrupted', ended: true }
+      return { kind: 'failed', error: error as Error }
+    }
+  }
+}

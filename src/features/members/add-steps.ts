@@ -1,0 +1,177 @@
+import { nextWave } from '../../engine/plan.ts'
+import { outsideClientUrls, peerUrl } from '../../etcd/urls.ts'
+import { minorSeries } from '../../etcd/versions.ts'
+import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { memberFailure, memberState } from '../../steps/scripts/startup-failure.ts'
+import { startLearner, startMember } from '../../steps/scripts/start-and-restart.ts'
+import {
+  isHealthy,
+  mayBeMember,
+  memberArguments,
+  memberList,
+  memberOfNode,
+  withMembers,
+} from '../../observe/members.ts'
+import { reached, reachedHosts, withHost, type ObservedState } from '../../observe/state.ts'
+import type { DesiredState, EtcdChange, EtcdStep, EtcdStage } from '../../desired/state.ts'
+import { hostChange } from '../../steps/host-change.ts'
+import { healthyAfterStart } from '../../steps/start.ts'
+import { shellFile } from '../../base/shell-file.ts'
+
+/** A stage of a playbook that names its result. */
+export interface ResultStage<Result> {
+  name: string
+  brings: Result
+  steps: readonly EtcdStep[]
+}
+
+export type IsReached = (want: DesiredState, seen: ObservedState, steps: readonly EtcdStep[]) => boolean
+
+/** Adds to each stage how to see its result. The next stage waits for the `awaited` ones. */
+export function stagesWith<Result extends string>(
+  reaches: Record<Result, IsReached>,
+  awaited: readonly NoInfer<Result>[],
+) {
+  return (stages: readonly ResultStage<Result>[]): EtcdStage[] =>
+    stages.map(({ name, steps, brings }) => ({
+      name,
+      steps,
+      reached: (want, seen) => reaches[brings](want, seen, steps),
+      ...(awaited.includes(brings) && { waitUntilReached: true }),
+    }))
+}
+
+/** The results are in etcd's member list, and in the answers of the new member. */
+export const joinStages = stagesWith(
+  {
+    files: (want, seen, steps) => nextWave(steps, want, seen).length === 0,
+    'a member': (want, seen) => entryOf(want, seen) !== undefined && serves(want, seen),
+    'a voter': (want, seen) =>
+      entryOf(want, seen)?.isLearner === false && isHealthy(reached(seen, newMember(want)?.name ?? '')),
+    'its name to all': () => false,
+  },
+  ['a member', 'a voter'],
+)
+
+/** Since etcd 3.4, a new member joins as a learner, which has no vote until it has caught up. */
+export function joinsAsLearner({ version }: Pick<Cluster, 'version'>): boolean {
+  return minorSeries(version) !== '3.3'
+}
+
+/** Adds the new member through a healthy one, as a learner if etcd has learners. */
+export const addMember: EtcdStep = {
+  name: 'add',
+  barrier: true,
+  next: (want, seen) => {
+    const { cluster } = want
+    const [node, healthy] = [newMember(want), healthyNode(want, seen)]
+    if (node === undefined || healthy === undefined || mayBeMember(cluster, node, seen)) return []
+    const url = peerUrl(cluster, node)
+    const learner = joinsAsLearner(cluster)
+    return [
+      {
+        host: healthy.name,
+        what: `add ${node.name} to the cluster${learner ? ' as a learner' : ''}`,
+        why: "it is not in etcd's member list",
+        script: { text: add, args: [node.name, url, learner ? '--learner' : '', ...memberAccess(cluster, healthy)] },
+        timeoutMs: 60_000,
+        predict: (before: ObservedState) =>
+          withEntry(before, { id: futureId, name: '', peerUrls: [url], clientUrls: [], isLearner: learner }),
+      },
+    ]
+  },
+}
+
+/** A learner answers only reads that need no quorum, so its start waits for such a read. */
+export const startNewMember: EtcdStep = {
+  name: 'start of the new member',
+  barrier: true,
+  next: (want, seen) => {
+    const node = newMember(want)
+    const member = node && want.members.get(node.name)
+    if (node === undefined || member === undefined || entryOf(want, seen) === undefined || serves(want, seen)) return []
+    const { cluster } = want
+    const isLearner = joinsAsLearner(cluster)
+    return [
+      hostChange(node.name, {
+        what: 'start the member',
+        why: 'it has been added',
+        script: { text: isLearner ? startLearner : startMember, args: memberArguments(cluster, node) },
+        timeoutMs: longestMs,
+        stateOf: memberState,
+        explain: memberFailure(cluster, node, 'start the member', false),
+        after: (now) => {
+          const { etcd, ...runs } = healthyAfterStart(now, member)
+          return { ...runs, etcd: { ...etcd, healthy: !isLearner, answers: true } }
+        },
+      }),
+    ]
+  },
+}
+
+/** Makes the learner a voter. etcd refuses until it has caught up; meanwhile the script reports its progress. */
+export const promote: EtcdStep = {
+  name: 'promote',
+  barrier: true,
+  next: (want, seen) => {
+    const { cluster } = want
+    const [node, healthy, entry] = [newMember(want), healthyNode(want, seen), entryOf(want, seen)]
+    if (node === undefined || healthy === undefined || entry?.isLearner !== true) return []
+    const [url = ''] = outsideClientUrls(cluster, node)
+    const change: EtcdChange = {
+      host: healthy.name,
+      what: `make ${node.name} a voter once it has caught up`,
+      why: 'it is a learner',
+      script: { text: promoteOnceCaughtUp, args: [entry.id, url, ...memberAccess(cluster, healthy)] },
+      timeoutMs: longestMs,
+      stateOf: memberState,
+      predict: (before) =>
+        withHost(withEntry(before, { ...entry, isLearner: false }), node.name, ({ etcd }) => ({
+          etcd: etcd && { ...etcd, healthy: true },
+        })),
+    }
+    return [change]
+  },
+}
+
+/** The scripts end much earlier if the member makes no progress. */
+const longestMs = 6 * 3_600_000
+
+/** A prediction cannot know the ID that etcd will choose. */
+const futureId = 'known once added'
+
+export function newMember({ cluster, joins }: Pick<DesiredState, 'cluster' | 'joins'>): Node | undefined {
+  return cluster.nodes.find(({ name }) => name === joins)
+}
+
+export function knowsMembers(seen: ObservedState): boolean {
+  return memberList(seen) !== undefined
+}
+
+/** Returns undefined also if the entry may belong to another node. */
+export function entryOf(want: Pick<DesiredState, 'cluster' | 'joins'>, seen: ObservedState): MemberEntry | undefined {
+  const node = newMember(want)
+  return node && memberOfNode(want.cluster, node.name, seen)
+}
+
+function serves(want: DesiredState, seen: ObservedState): boolean {
+  const on = reached(seen, newMember(want)?.name ?? '')
+  return isHealthy(on) || (joinsAsLearner(want.cluster) && on?.etcd?.answers === true)
+}
+
+function healthyNode(want: DesiredState, seen: ObservedState): Node | undefined {
+  const names = reachedHosts(seen)
+    .filter(([name, on]) => name !== want.joins && isHealthy(on))
+    .map(([name]) => name)
+  return want.cluster.nodes.find(({ name }) => names.includes(name))
+}
+
+function withEntry(seen: ObservedState, entry: MemberEntry): ObservedState {
+  return withMembers(seen, (members) => [...members.filter(({ id }) => id !== entry.id), entry])
+}
+
+const add = shellFile(import.meta.url, './add-member.sh')
+
+const promoteOnceCaughtUp = shellFile(import.meta.url, './promote-once-caught-up.sh')

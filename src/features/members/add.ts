@@ -1,0 +1,179 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import type { NodeName, Cluster } from '../../inventory/model.ts'
+import { endpoints } from '../../inventory/move.ts'
+import { observeAfterElection } from '../../observe/after-election.ts'
+import { nodeNamed } from '../../session/inventory/find-node.ts'
+import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { namedInventory, type ChangeOptions } from '../../session/options.ts'
+import { tellEndpoints } from '../../session/print-cluster.ts'
+import {
+  runOperation,
+  type Found,
+  type Operation,
+  type OperationOptions,
+  type Plan,
+  type RunAbout,
+} from '../../session/operation/run.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { joinsAsLearner, entryOf } from './add-steps.ts'
+import { removePendingCleanup } from './pending-cleanup.ts'
+import { amongMembers } from '../../session/without-new-nodes.ts'
+import type { Outcome } from '../../engine/run-context.ts'
+import type { Playbook } from '../../api/playbook.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import { runStages } from '../../session/run-stages.ts'
+import { refusalOn, type Problem } from '../../engine/problem.ts'
+import { checkHostIsFree } from '../../preflight/foreign-host.ts'
+import { isHalfJoined } from '../../preflight/partial-join.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { firstProblems } from '../../preflight/first-problems.ts'
+import { refuseEarly } from '../../session/preflight-run.ts'
+import { mayBeMember, memberList, nameOf } from '../../observe/members.ts'
+import { nodeProblems } from '../../preflight/membership.ts'
+import { checkNewerData } from '../../preflight/data/newer.ts'
+import { checkMembersReachable } from '../../preflight/addresses/loopback.ts'
+import { checkQuorumToAdd } from '../../preflight/quorum/members.ts'
+
+const operationName = 'member add'
+
+export function memberAdd(names: readonly string[], options: OperationOptions): Promise<ExitCode> {
+  return withSession({ command: operationName }, options, async (session) => {
+    const { cluster, emit } = session
+    if (options.abort === true) return runOperation(session, options, operationOf(session, options, names))
+    // Many users try `member add` first, but only the inventory can give a new node its address.
+    const next = [`add a new node with its address to nodes in ${cluster.file}, then run the same command again`]
+    for (const name of names) nodeNamed(cluster, name, { next })
+    for (const index of names.keys())
+      await runOperation(session, options, operationOf(session, options, names.slice(index)))
+    tellEndpoints(emit, cluster)
+    return exitCode.done
+  })
+}
+
+/** Adds the first node of `names`, and checks the others, which follow it. `--abort` is for any of them. */
+function operationOf(session: Session, options: OperationOptions, names: readonly NodeName[]): Operation {
+  const { cluster, emit } = session
+  return {
+    name: operationName,
+    isMeant: ({ args }) => (options.abort === true ? names.includes(String(args['node'])) : args['node'] === names[0]),
+    cancellation: {
+      // etcd has not added the member yet. The inventory keeps the node, because the user has written it there.
+      undo: ({ args }) => {
+        const name = String(args['node'])
+        if (cluster.nodes.some((node) => node.name === name))
+          emit({
+            type: 'note',
+            message: `${cluster.file} still has ${name}, which is not a member: delete it from nodes, or run etcd-deploy member add ${name} again`,
+          })
+        return Promise.resolve()
+      },
+    },
+    observe: () => observeAfterElection(session),
+    suspend: suspendRotation,
+    decide: (found) => Promise.resolve(planOf(session, options, names, found)),
+  }
+}
+
+function planOf(
+  session: Session,
+  options: OperationOptions,
+  [name = '', ...later]: readonly NodeName[],
+  { seen, own, suspended }: Found,
+): Plan | undefined {
+  const { cluster, emit } = session
+  const progress = joinProgress(cluster, name, seen)
+  const refused = own === undefined ? checkNewMember(cluster, name, seen) : []
+  if (own === undefined && progress === 'joined' && refused.length === 0) {
+    emit({ type: 'note', message: `${name} is already a member` })
+    return undefined
+  }
+  const args = { node: name, at: endpoints(nodeNamed(cluster, name)) }
+  const finish = `etcd-deploy member add ${name}${namedInventory(options)}`
+  const nodes = cluster.nodes.filter((node) => [name, ...later].includes(node.name) || mayBeMember(cluster, node, seen))
+  return {
+    record: own ?? beginOperation({ name: operationName, args, finish }, suspended),
+    check: async () => {
+      if (own === undefined && refused.length === 0) await refuseLater(session, later, { seen, suspended })
+      return refused
+    },
+    needs: { leadsTo: { ...cluster, nodes }, backupSecrets: own === undefined && progress === 'absent' },
+    run: async (_, about) => {
+      if (progress === 'joining') emit({ type: 'note', message: `etcd has already added ${name}: resuming` })
+      if (progress === 'absent' && !joinsAsLearner(cluster))
+        emit({
+          type: 'warning',
+          message: `etcd ${cluster.version} has no learners: ${name} votes at once, so until it has started, the cluster tolerates one failure less`,
+          next: [],
+        })
+      const { memberAdd: playbook } = await import('../../../playbooks/member-add.ts')
+      return runJoin(session, options, playbook, { name, seen, about })
+    },
+    report: () => removePendingCleanup(cluster, name),
+  }
+}
+
+/** Refuses the hosts of the later nodes of the command line before the first node is added. */
+async function refuseLater(
+  session: Session,
+  names: readonly NodeName[],
+  { seen, suspended }: Pick<Found, 'seen' | 'suspended'>,
+): Promise<void> {
+  const { cluster } = session
+  for (const name of names.filter((each) => joinProgress(cluster, each, seen) === 'absent')) {
+    const node = nodeNamed(cluster, name)
+    const checks = [() => checkHostIsFree(cluster, node, seen), () => checkNewerData(cluster, node, seen)]
+    refuse(session, await firstProblems(checks))
+    const change = { joins: name, operation: suspended?.name ?? operationName }
+    await refuseEarly(amongMembers(session, name, seen), undefined, change)
+  }
+}
+
+/** Runs a playbook that adds one node, without other nodes that are not members yet: etcd adds one at a time. */
+export function runJoin(
+  session: Session,
+  options: ChangeOptions,
+  { stages }: Playbook,
+  { name, seen, about }: { name: NodeName; seen: ObservedState; about: RunAbout },
+): Promise<Outcome<ObservedState>> {
+  return runStages(amongMembers(session, name, seen), stages, options, { ...about, joins: name })
+}
+
+/** Reads from etcd's member list how far a node has joined: the operation record of an interrupted `member add` may be lost. */
+export function joinProgress(cluster: Cluster, name: NodeName, seen: ObservedState): 'absent' | 'joining' | 'joined' {
+  const entry = entryOf({ cluster, joins: name }, seen)
+  if (entry === undefined) return 'absent'
+  return isHalfJoined(entry) ? 'joining' : 'joined'
+}
+
+export function checkNewMember(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
+  const node = nodeNamed(cluster, name)
+  // The list has its name or its peer URL, perhaps those of another member.
+  if (joinProgress(cluster, name, seen) !== 'absent') return nodeProblems(cluster, node, seen)
+  const foreign = checkHostIsFree(cluster, node, seen)
+  if (foreign.length > 0) return foreign
+  const newer = checkNewerData(cluster, node, seen)
+  if (newer.length > 0) return newer
+  const unreachable = checkMembersReachable(cluster, name, seen)
+  if (unreachable.length > 0) return unreachable
+  return [...otherLearners(cluster, name, seen), ...checkQuorumToAdd(cluster, name, seen)]
+}
+
+/** etcd accepts one learner at a time; since 3.6, as many as `max-learners` allows. */
+function otherLearners(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
+  const learners = memberList(seen)?.filter(({ isLearner }) => isLearner) ?? []
+  if (learners.length < Math.min(...cluster.nodes.map(({ settings }) => Number(settings['max-learners'] ?? 1))))
+    return []
+  return learners.flatMap((learner) => {
+    const called = nameOf(cluster, seen, learner)
+    const node = cluster.nodes.find((each) => each.name === called)?.name
+    return refusalOn(name, {
+      message: `${name} cannot be added now: ${called} is still a learner, and etcd accepts one at a time`,
+      tried: "read etcd's member list",
+      answered: `member ${learner.id} at ${learner.peerUrls.join(', ')} has no vote yet`,
+      next: [
+        ...(node === undefined ? [] : [`finish it: etcd-deploy member add ${node}`]),
+        `or remove it: etcd-deploy member remove ${called}`,
+      ],
+    })
+  })
+}

@@ -1,0 +1,42 @@
+import { layoutOf } from '../../etcd/layout.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { hasMemberData } from '../../observe/member-data.ts'
+import { entryOf, newMember, knowsMembers } from './add-steps.ts'
+import { reached } from '../../observe/state.ts'
+import type { EtcdStep } from '../../desired/state.ts'
+import { hostChange, memberFolders, stopped, without } from '../../steps/host-change.ts'
+import { shellFile } from '../../base/shell-file.ts'
+
+/**
+ * Renames the data of an earlier member on the new member's host, which could not start with it. Once etcd has the new member, the data is
+ * its own and stays.
+ */
+export const archiveFormerData: EtcdStep = {
+  name: 'old data',
+  next: (want, seen) => {
+    const { cluster } = want
+    const node = newMember(want)
+    const on = node && reached(seen, node.name)
+    if (node === undefined || on === undefined || !knowsMembers(seen) || entryOf(want, seen) !== undefined) return []
+    const at = layoutOf(cluster)
+    const own = clusterOn(cluster, node)
+    if (!hasMemberData(own, on) && !on.files.has(at.wasReady) && on.process === undefined) return []
+    const { data, wal = '' } = own.paths
+    return [
+      hostChange(node.name, {
+        what: `stop the old member and rename its data in ${data}`,
+        why: 'it is no longer in the cluster',
+        script: { text: stopAndRename, args: [data, wal, cluster.service.name, at.wasReady, at.previousDir] },
+        timeoutMs: 300_000,
+        after: (now) => ({
+          ...stopped(now),
+          dataEntries: now.dataEntries.filter((entry) => entry !== 'member'),
+          walEntries: [],
+          files: without(now, [at.wasReady, ...memberFolders(own)]),
+        }),
+      }),
+    ]
+  },
+}
+
+const stopAndRename = shellFile(import.meta.url, './stop-and-rename.sh')

@@ -1,0 +1,121 @@
+import { exitCode, DeployError, type ExitCode } from '../../base/errors.ts'
+import { seeMembers } from '../adoption/found/see-members.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { table } from '../../ui/table.ts'
+import { withSession } from '../../session/session.ts'
+import { clientUrls, peerUrl } from '../../etcd/urls.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import type { MemberMatch } from '../../observe/match-members.ts'
+import { isHealthy, matchedMembers, mayBeMember, memberHost, nameOf } from '../../observe/members.ts'
+import { checkNewerData } from '../../preflight/data/newer.ts'
+import type { ObservedState } from '../../observe/state.ts'
+
+/** Prints etcd's members beside the nodes of the inventory. Returns exit code 4 if they differ. */
+export function memberList(options: CommonOptions): Promise<ExitCode> {
+  return withSession({ command: 'member list', stdout: 'answer' }, options, async (session) => {
+    const { cluster, seen } = await seeMembers(session)
+    const rows = memberRows(cluster, seen)
+    const output: MembersJson = { v: 1, type: 'members', members: rows }
+    if (options.json === true) session.answer(`${JSON.stringify(output)}\n`)
+    else session.answer(`${await tableOf(rows)}\n`)
+    return rows.some(({ difference }) => difference !== '') ? exitCode.differs : exitCode.done
+  })
+}
+
+async function tableOf(rows: readonly MemberRow[]): Promise<string> {
+  const colors = await colorsOf('stdout')
+  const titles = ['MEMBER', 'ID', 'ROLE', 'HEALTHY', 'PEER URL', 'CLIENT URLS', 'DIFFERENCE']
+  const columns = titles.map((title) => ({ title }))
+  const cells = rows.map((row) => [
+    row.name,
+    row.id,
+    row.role,
+    row.healthy ? 'yes' : { text: 'no', style: colors.red },
+    row.peerUrls.join(' '),
+    row.clientUrls.join(' '),
+    { text: row.difference, style: colors.yellow },
+  ])
+  const width = process.stdout.isTTY ? { maxWidth: process.stdout.columns } : {}
+  return table(columns, cells, { colors, ...width })
+}
+
+interface MemberRow {
+  name: string
+  id: string
+  role: 'voter' | 'learner' | ''
+  healthy: boolean
+  peerUrls: string[]
+  clientUrls: string[]
+  /** Empty if etcd and the inventory agree. */
+  difference: string
+}
+
+/** The output of `member list --json`. */
+export interface MembersJson {
+  v: 1
+  type: 'members'
+  members: MemberRow[]
+}
+
+/** Sorts the members like the inventory; those that it does not have come last. */
+function memberRows(cluster: Cluster, seen: ObservedState): MemberRow[] {
+  const matches = matchedMembers(cluster, seen)
+  if (matches === undefined)
+    throw new DeployError({
+      message: 'no member answers with the member list',
+      tried: 'ask every member',
+      next: 'to see what is wrong with them: etcd-deploy status',
+    })
+  const known = matches.map((match): MemberRow => {
+    const { member } = match
+    const node = match.kind === 'matched' ? match.node : undefined
+    return {
+      name: member.name || node?.name || '',
+      id: member.id,
+      role: member.isLearner ? 'learner' : 'voter',
+      healthy: isHealthy(memberHost(cluster, nameOf(cluster, seen, member), seen)),
+      peerUrls: member.peerUrls,
+      clientUrls: member.clientUrls,
+      difference: differenceOf(cluster, match, nameOf(cluster, seen, member)),
+    }
+  })
+  const absent = cluster.nodes.filter((node) => !mayBeMember(cluster, node, seen))
+  const rows = [...known, ...absent.map((node) => absentRow(cluster, node, seen))]
+  const place = ({ name }: MemberRow): number => {
+    const at = cluster.nodes.findIndex((node) => node.name === name)
+    return at === -1 ? cluster.nodes.length : at
+  }
+  return rows.toSorted((one, other) => place(one) - place(other))
+}
+
+function differenceOf(cluster: Cluster, match: MemberMatch, called: string): string {
+  const { name, peerUrls } = match.member
+  if (match.kind === 'unknown' && name !== '' && called !== name)
+    return `another member named ${name}: if it is dead, etcd-deploy member remove ${called}`
+  if (match.kind === 'unknown') return `not in the inventory: add it to nodes, or etcd-deploy member remove ${called}`
+  if (match.kind === 'conflicting')
+    return `the inventory confuses it with another member: check ${match.nodes.map((node) => node.name).join(', ')} there`
+  const { node } = match
+  if (name === '') return 'added, but never started'
+  // `adopt` renames the member when it converts it.
+  if (name !== node.name && node.found === undefined) return `the inventory calls it ${node.name}`
+  const wanted = peerUrl(cluster, node)
+  return peerUrls.some((url) => url === wanted) ? '' : `the inventory has ${wanted}`
+}
+
+function absentRow(cluster: Cluster, node: Node, seen: ObservedState): MemberRow {
+  const difference =
+    checkNewerData(cluster, node, seen).length === 0
+      ? `in the inventory only: delete it there, or etcd-deploy member add ${node.name}`
+      : "in the inventory only; its data may be newer than the cluster's: see etcd-deploy plan"
+  return {
+    name: node.name,
+    id: '',
+    role: '',
+    healthy: false,
+    peerUrls: [peerUrl(cluster, node)],
+    clientUrls: clientUrls(cluster, node),
+    difference,
+  }
+}

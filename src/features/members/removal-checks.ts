@@ -1,0 +1,22 @@
+import { asWarnings, type Problem } from '../../engine/problem.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { withoutNode } from '../../inventory/without-node.ts'
+import { checkQuorumToRemove } from '../../preflight/quorum/members.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import type { RemovedMember } from '../../desired/state.ts'
+import { removedHostProblems } from '../../preflight/removed-host.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+
+/**
+ * Runs again before every change, because the health of the other members may have changed. Problems on the member's own host are only
+ * warnings.
+ */
+export function leavingProblems(cluster: Cluster, removed: RemovedMember, seen: ObservedState): Problem[] {
+  const { id, name, node } = removed
+  const nodes = [...withoutNode(cluster, name).nodes, ...(node === undefined ? [] : [node])]
+  const on = reached(seen, name)
+  return [
+    ...checkQuorumToRemove({ ...cluster, nodes }, removed, seen),
+    ...(on === undefined ? [] : asWarnings(removedHostProblems(clusterOn(cluster, node ?? name), name, on, seen, id))),
+  ]
+}

@@ -1,0 +1,105 @@
+import { stagesWith } from './add-steps.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { isRemoved, isHealthy, memberList, nameOf, transfereeFor, withMembers } from '../../observe/members.ts'
+import { reachedHosts, reached, type ObservedState } from '../../observe/state.ts'
+import type { DesiredState, EtcdStep, EtcdStage } from '../../desired/state.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { nextWave } from '../../engine/plan.ts'
+import { removedHostProblems } from '../../preflight/removed-host.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+
+/** Puts the removal of the old member before the stages of the new one. Until it has left, its state must not count for the new one. */
+export function afterRemoval(id: string, joining: readonly EtcdStage[]): EtcdStage[] {
+  const left = removeMember(id)
+  return [
+    left,
+    ...joining.map((stage) => ({
+      ...stage,
+      reached: (want: DesiredState, seen: ObservedState) => left.reached(want, seen) && stage.reached(want, seen),
+    })),
+  ]
+}
+
+/** Identifies the old member by its ID, because the new one has the same name. */
+function removeMember(id: string): EtcdStage {
+  return {
+    name: 'the old member has left the cluster',
+    steps: [leave(id)],
+    reached: (_, seen) => isRemoved(id, seen),
+    // If it started earlier, the new member would take the place of the old one in etcd, but without its data.
+    waitUntilReached: true,
+  }
+}
+
+export const leaveCluster: EtcdStep = {
+  name: 'leave',
+  barrier: true,
+  next: (want, seen) => (want.leaves === undefined ? [] : leave(want.leaves.id).next(want, seen)),
+}
+
+/** Removes a member through another one. A leader hands over the leadership first. */
+function leave(id: string): EtcdStep {
+  return {
+    name: 'remove',
+    barrier: true,
+    next: ({ cluster }, seen) => {
+      const member = memberList(seen)?.find((each) => each.id === id)
+      const others = reachedHosts(seen).filter(([, on]) => isHealthy(on) && on.etcd?.status?.memberId !== id)
+      const healthy = cluster.nodes.find(({ name }) => others.some(([other]) => other === name))
+      if (member === undefined || healthy === undefined) return []
+      const leads = others.some(([, on]) => on.etcd?.status?.leader === id)
+      const transferee = leads ? (transfereeFor(seen, id) ?? '') : ''
+      return [
+        {
+          host: healthy.name,
+          what: `remove ${nameOf(cluster, seen, member)} from the cluster`,
+          why: `the command removes member ${id}`,
+          script: {
+            text: remove,
+            args: [id, transferee, member.clientUrls.join(','), ...memberAccess(cluster, healthy)],
+          },
+          timeoutMs: 180_000,
+          predict: (before: ObservedState) =>
+            withMembers(before, (members) => members.filter((each) => each.id !== id)),
+        },
+      ]
+    },
+  }
+}
+
+const remove = shellFile(import.meta.url, './remove-member.sh')
+
+/** The results are in etcd's member list, and on the host of the removed member. */
+export const leaveStages = stagesWith(
+  {
+    'out of the cluster': isOut,
+    // An unreachable host does not block the stage: a later run cleans it up.
+    'off its host': (want, seen, steps) =>
+      isOut(want, seen) && seen.hosts.has(want.leaves?.name ?? '') && nextWave(steps, want, seen).length === 0,
+    'its name from all': () => false,
+  },
+  ['out of the cluster'],
+)
+
+function isOut({ leaves }: DesiredState, seen: ObservedState): boolean {
+  return leaves !== undefined && isRemoved(leaves.id, seen)
+}
+
+/** Limits steps of `down` to the host of the removed member, once it has left the cluster and if no other member uses the host. */
+export function onRemovedHost(steps: readonly EtcdStep[]): EtcdStep[] {
+  return steps.map((step) => ({
+    ...step,
+    next: (want, seen) => {
+      const own = { ...want, cluster: clusterOn(want.cluster, want.leaves ?? {}) }
+      return step.next(own, onlyRemovedHost(own, seen))
+    },
+  }))
+}
+
+function onlyRemovedHost({ cluster, leaves }: DesiredState, seen: ObservedState): ObservedState {
+  if (leaves === undefined) return { hosts: new Map() }
+  const on = reached(seen, leaves.name)
+  if (on === undefined || !isRemoved(leaves.id, seen)) return { hosts: new Map() }
+  const isReused = removedHostProblems(cluster, leaves.name, on, seen, leaves.id).length > 0
+  return { hosts: new Map(isReused ? [] : [[leaves.name, on]]) }
+}

@@ -1,0 +1,183 @@
+import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import { operationNames } from '../../engine/operation-names.ts'
+import { refuse } from '../../engine/refuse.ts'
+import type { RemovedMember } from '../../desired/state.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import type { ReplacedLines } from '../../inventory/source/replaced-lines.ts'
+import { withoutNode } from '../../inventory/without-node.ts'
+import { observeAfterElection } from '../../observe/after-election.ts'
+import { isRemoved, memberList } from '../../observe/members.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import { recordPath, checkUnfinished, withoutMember } from '../../preflight/operation/unfinished.ts'
+import { isAbout, leaverNamed, leaverRecorded } from '../../preflight/removed-member.ts'
+import { unreachableProblems } from '../../preflight/unreachable.ts'
+import { duringAdoption } from '../adoption/found/during-adoption.ts'
+import { notConfirmed } from '../../session/confirm.ts'
+import { beginOperation, reachedAmid } from '../../session/operation/record.ts'
+import { knownOperation } from '../../session/operation/registry.ts'
+import { namedInventory } from '../../session/options.ts'
+import { refuseEarly } from '../../session/preflight-run.ts'
+import { tellEndpoints } from '../../session/print-cluster.ts'
+import {
+  runOperation,
+  type EditedInventory,
+  type Found,
+  type OperationOptions,
+  type Plan,
+} from '../../session/operation/run.ts'
+import { runStages } from '../../session/run-stages.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { addPendingCleanup, pendingCleanup, removePendingCleanup, reportCleanup } from './pending-cleanup.ts'
+import { removeFromInventory, returnToInventory } from '../../session/inventory/remove-nodes.ts'
+import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
+import { amongMembers } from '../../session/without-new-nodes.ts'
+import { nearest } from '../../base/nearest.ts'
+import { openPki } from '../../pki/open.ts'
+import { forgetHost } from '../../session/forget-ended.ts'
+
+const operationName = operationNames.memberRemove
+
+/** Removes a member permanently and cleans up its host. If the host is unreachable, the same command cleans it up later. */
+export function memberRemove(word: string, options: OperationOptions): Promise<ExitCode> {
+  const reachAlso = async (cluster: Cluster) => {
+    const gone = await goneNamed(cluster, word)
+    if (gone !== undefined) return goneTarget(cluster, gone)
+    const node = (await recordedTarget(cluster, word)).target?.node
+    const isListed =
+      node === undefined || cluster.nodes.some(({ name, ssh }) => name === node.name || ssh.host === node.ssh.host)
+    return new Map([...(await reachedAmid(cluster)), ...(isListed ? [] : [[node.name, [node.ssh]] as const])])
+  }
+  const work = async (whole: Session): Promise<ExitCode> => {
+    if (options.abort !== true && (await removeGone(whole, word))) return exitCode.done
+    const session = await duringAdoption(whole)
+    const { cluster } = session
+    const { cleanup, target: known } = await recordedTarget(cluster, word)
+    const nodes = known?.node === undefined ? cluster.nodes : [...withoutNode(cluster, known.name).nodes, known.node]
+    return runOperation(session, options, {
+      name: operationName,
+      isMeant: (record) => {
+        const target = leaverRecorded(record)
+        return target === undefined || isAbout(target, word)
+      },
+      cancellation: { undo: (record) => undo(session, record) },
+      observe: () => observeAfterElection({ ...session, cluster: { ...cluster, nodes } }),
+      suspend: (other, seen) => withoutMember(other, leaverNamed(cluster, word, seen, cleanup)?.name ?? word),
+      decide: async (found) => {
+        const target = found.own ? leaverRecorded(found.own) : leaverNamed(cluster, word, found.seen, cleanup)
+        if (target !== undefined) return planOf(session, options, target, found)
+        // Refuses an operation record that cannot be read.
+        refuse(session, checkUnfinished(found.own, undefined, found.seen))
+        await nothingToRemove(session, word, found.seen)
+        return undefined
+      },
+    })
+  }
+  return withSession({ command: operationName, reachAlso }, options, work)
+}
+
+/** The member has not left yet, so the inventory gets its node back, and its host needs no cleanup. */
+async function undo(session: Session, record: OperationRecord): Promise<void> {
+  const target = leaverRecorded(record)
+  if (target === undefined) return
+  if (target.node !== undefined)
+    await returnToInventory(session, [target.node], record.args['edit'] as ReplacedLines | undefined)
+  await removePendingCleanup(session.cluster, target.name)
+}
+
+/** Reads on the controller which member an unfinished removal is about, or whose host still needs a cleanup. */
+async function recordedTarget(cluster: Cluster, word: string) {
+  const local = await readOperation(recordPath(cluster))
+  const unfinished = local?.name === operationName ? leaverRecorded(local) : undefined
+  const cleanup = await pendingCleanup(cluster, word)
+  const target = unfinished ?? (cleanup && { name: cleanup.node.name, id: cleanup.memberId, node: cleanup.node })
+  return { cleanup, target }
+}
+
+async function planOf(
+  whole: Session,
+  options: OperationOptions,
+  target: RemovedMember,
+  { seen, own, suspended }: Found,
+): Promise<Plan> {
+  const session = amongMembers(whole, target.name, seen)
+  const finish = `etcd-deploy member remove ${target.name}${namedInventory(options)}`
+  const args = { node: target.name, id: target.id, ...(target.node === undefined ? {} : { host: target.node }) }
+  const record = own ?? beginOperation({ name: operationName, args, finish }, suspended)
+  const known = await knownOperation(record)
+  const running = { ...known?.running, leaves: target, withoutUnreachable: true } as const
+  return {
+    record,
+    check: async () => {
+      if (own === undefined)
+        await refuseEarly(session, seen, { ...running, operation: operationName, recorded: record })
+      return []
+    },
+    // Beside another operation, the members have the certificates of its current stage.
+    needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
+    snapshot: isRemoved(target.id, seen) ? undefined : { of: session, needs: 'quorum' },
+    editInventory: async (keep) => {
+      const edited = await editInventory(whole, target, { seen, own }, keep)
+      // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the end.
+      await addPendingCleanup(session.cluster, target)
+      return { ...edited, cluster: withoutNode(session.cluster, target.name) }
+    },
+    run: ({ cluster }, { intent, ...about }) =>
+      runStages({ ...session, cluster }, known?.stages ?? [], options, {
+        ...running,
+        ...about,
+        intent: { ...intent, notOn: target.name, elsewhere: whole.connections },
+      }),
+    report: async ({ cluster, emit }, { seen: now }) => {
+      if (reached(now, target.name) !== undefined) await removePendingCleanup(cluster, target.name)
+      reportCleanup({ cluster, emit }, target, now, finish)
+      tellEndpoints(emit, cluster)
+    },
+  }
+}
+
+/** The edit of the inventory asks for confirmation. Without an edit, this function asks before the removal. */
+async function editInventory(
+  session: Session,
+  target: RemovedMember,
+  { seen, own }: Pick<Found, 'seen' | 'own'>,
+  keep: (more?: OperationRecord['args']) => Promise<void>,
+): Promise<Pick<EditedInventory, 'open'>> {
+  const { cluster, ask } = session
+  const node = cluster.nodes.find(({ name }) => name === target.name)
+  // `--abort` restores the node from the recorded lines.
+  if (node !== undefined && (await removeFromInventory(session, [node], (edit) => keep({ edit }))) === 'edited')
+    return {}
+  const isMember = !isRemoved(target.id, seen)
+  if (own === undefined && isMember) {
+    const question = `Remove ${target.name} (${target.id}) from the cluster permanently?`
+    if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
+  }
+  // Only the cleanup of the host is left, and the host cannot be reached.
+  if (!isMember && own === undefined && node === undefined && target.node !== undefined)
+    refuse(session, unreachableProblems(target.node, seen, { forming: false }))
+  await keep()
+  if (node === undefined) return {}
+  return { open: { message: `${cluster.file} still has ${target.name}`, next: 'delete it there, then:' } }
+}
+
+/** Succeeds if the member was already removed, and fails for a name that never was a member. */
+async function nothingToRemove(session: Session, word: string, seen: ObservedState): Promise<ExitCode> {
+  const { cluster, emit } = session
+  if (await forgetHost(session, word)) return exitCode.done
+  const members = memberList(seen)
+  const store = await openPki(cluster.pki.dir, cluster.name)
+  const wasMember = store?.issued.some(({ name, kind }) => name === word && kind === 'peer') === true
+  if (members !== undefined && wasMember) {
+    emit({ type: 'note', message: `${word} is no longer a member, and nothing is left to clean up` })
+    return exitCode.done
+  }
+  const names = [...cluster.nodes, ...(members ?? [])].map(({ name }) => name).filter((name) => name !== '')
+  const close = nearest(word, names)
+  const why = members === undefined ? 'no member answers with the member list' : 'etcd has no such member either'
+  throw new DeployError({
+    message: `the inventory has no node ${word}, and ${why}`,
+    next: close === undefined ? 'to list all members: etcd-deploy member list' : `did you mean ${close}?`,
+    exitCode: members === undefined ? exitCode.refused : exitCode.usage,
+  })
+}

@@ -1,0 +1,81 @@
+import type { EtcdStage, EtcdStep } from '../../desired/state.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { refuse } from '../../engine/refuse.ts'
+import type { Outcome } from '../../engine/run-context.ts'
+import type { NodeName } from '../../inventory/model.ts'
+import { activeAlarms, withoutAlarms } from '../../observe/active-alarms.ts'
+import { memberToAsk } from '../../observe/ask-cluster.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { compareHashes, hasDifferences, type Hashes } from '../../observe/integrity/compare-hashes.ts'
+import { readHashes } from '../../observe/integrity/read-hashes.ts'
+import { isHealthy } from '../../observe/members.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import type { Playbook } from '../../api/playbook.ts'
+import type { RunAbout } from '../../session/operation/run.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { integrityProblems } from '../../session/same-data.ts'
+import type { Session } from '../../session/session.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { runJoin } from './add.ts'
+
+/** The new member gets its data from whichever member leads then, so all that remain must agree. */
+export function checkRemaining(hashes: Hashes, name: NodeName, seen: ObservedState): Problem[] {
+  const all = compareHashes(hashes)
+  const remaining = compareHashes({ ...hashes, members: hashes.members.filter((each) => each.name !== name) })
+  const isUnproven = remaining.members.some((each) => each.hash === null && isHealthy(reached(seen, each.name)))
+  const isSuspect = hasDifferences(all) || isCorrupt(seen)
+  if (!hasDifferences(remaining) && !(isSuspect && isUnproven)) return []
+  return integrityProblems(all, `${name} cannot be replaced, as it could get wrong data: ${all.message}`)
+}
+
+/** Replaces the member, then clears the alarm CORRUPT if all members have the same data. */
+export async function replaceAndDisarm(
+  session: Session,
+  options: ChangeOptions,
+  playbook: Playbook,
+  joining: { name: NodeName; seen: ObservedState; about: RunAbout },
+): Promise<Outcome<ObservedState>> {
+  const { name, seen, about } = joining
+  // With the record, the same command goes to the alarm after an interruption, and does not replace the member again.
+  const intent = { ...about.intent, ...(isCorrupt(seen) && { stays: true as const }) }
+  const joined = await runJoin(session, options, playbook, { ...joining, about: { ...about, intent } })
+  if (!isCorrupt(seen) && !isCorrupt(joined.seen)) return joined
+  const integrity = compareHashes(await readHashes(session, joined.seen))
+  const isEqual = integrity.verdict === 'equal'
+  // The operation ends in both cases, because its record would block the next repair.
+  const ended = await runJoin(session, options, { ...playbook, stages: isEqual ? [disarmed] : [] }, joining)
+  const message = `${name} was replaced, but the alarm CORRUPT stays: ${integrity.message}`
+  refuse(session, isEqual ? [] : integrityProblems(integrity, message))
+  return ended
+}
+
+function isCorrupt(seen: ObservedState): boolean {
+  return activeAlarms(seen).some(({ kind }) => kind === 'CORRUPT')
+}
+
+const disarm: EtcdStep = {
+  name: 'alarm',
+  next: ({ cluster }, seen) => {
+    const node = memberToAsk(cluster, seen)
+    if (node === undefined || !isCorrupt(seen)) return []
+    return [
+      {
+        host: node.name,
+        what: 'clear the alarm CORRUPT',
+        why: 'all members have the same data',
+        script: { text: disarmScript, args: memberAccess(cluster, node) },
+        timeoutMs: 90_000,
+        predict: withoutAlarms,
+      },
+    ]
+  },
+}
+
+const disarmed: EtcdStage = {
+  name: 'the cluster accepts writes again',
+  steps: [disarm],
+  reached: ({ cluster }, seen) => memberToAsk(cluster, seen) !== undefined && !isCorrupt(seen),
+  waitUntilReached: true,
+}
+
+const disarmScript = shellFile(import.meta.url, './disarm.sh')

@@ -1,0 +1,195 @@
+import { refusedError, usageError, type ExitCode } from '../../base/errors.ts'
+import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import { refusal, type Problem } from '../../engine/problem.ts'
+import { refuse } from '../../engine/refuse.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { endpoints, placeAfter, placeIn, sameEndpoints, wished, type Move } from '../../inventory/move.ts'
+import { observeAfterElection } from '../../observe/after-election.ts'
+import { isHealthy, memberList } from '../../observe/members.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import { firstProblems } from '../../preflight/first-problems.ts'
+import { checkQuorumToReplace, withoutList } from '../../preflight/quorum/members.ts'
+import { nodeProblems } from '../../preflight/membership.ts'
+import { checkMoves } from '../../preflight/addresses/new.ts'
+import { recordPath } from '../../preflight/operation/unfinished.ts'
+import { memberNamed } from '../../preflight/removed-member.ts'
+import { notConfirmed } from '../../session/confirm.ts'
+import { duringAdoption, type ConfirmFound } from '../adoption/found/during-adoption.ts'
+import { editMoves, refuseUnsayable, takeMovesBack } from '../../session/inventory/edit-addresses.ts'
+import { nodeNamed } from '../../session/inventory/find-node.ts'
+import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { namedInventory } from '../../session/options.ts'
+import { refuseEarly } from '../../session/preflight-run.ts'
+import { tellEndpoints } from '../../session/print-cluster.ts'
+import { movesRecorded } from '../../session/operation/recorded-places.ts'
+import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { amongMembers } from '../../session/without-new-nodes.ts'
+import { readHashes } from '../../observe/integrity/read-hashes.ts'
+import { compareHashes } from '../../observe/integrity/compare-hashes.ts'
+import { checkRemaining, replaceAndDisarm } from './repair.ts'
+import { addressProblem, canonicalAddress } from '../../inventory/address.ts'
+import { byHand, toBeFeared } from '../../preflight/pending-cleanup.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+
+export interface ReplaceOptions extends OperationOptions {
+  with?: string
+}
+
+const operationName = 'member replace'
+
+/** Replaces a dead, wiped or damaged member: removes it from the cluster, then adds it again as a new one. */
+export function memberReplace(name: string, options: ReplaceOptions, confirmFound?: ConfirmFound): Promise<ExitCode> {
+  const reachAlso = async (cluster: Cluster) => {
+    if (options.abort === true) return new Map()
+    const recorded = await readOperation(recordPath(cluster))
+    const node = nodeNamed(cluster, name)
+    const moves = recorded?.name === operationName ? movesRecorded(recorded) : moveOf(node, options.with)
+    const [move] = moves
+    // Connects only to the new host: the old one is dead, or no longer used.
+    return new Map(move === undefined ? [] : [[name, [placeAfter(node.ssh, move)]]])
+  }
+  const work = async (whole: Session): Promise<ExitCode> => {
+    const session = await duringAdoption(whole, options.abort === true ? undefined : confirmFound)
+    return runOperation(session, options, {
+      name: operationName,
+      isMeant: ({ args }) => args['node'] === name,
+      // The old member has not left yet, so only the address that `--with` wrote must be restored.
+      cancellation: { undo: (record) => takeMovesBack(session, movesRecorded(record)) },
+      observe: () => observeAfterElection(session),
+      suspend: suspendRotation,
+      decide: (found) => Promise.resolve(planOf(session, options, name, found)),
+    })
+  }
+  return withSession({ command: operationName, reachAlso }, options, work)
+}
+
+function planOf(session: Session, options: ReplaceOptions, name: string, found: Found): Plan {
+  const { cluster, emit, ask } = session
+  const { seen, own, suspended } = found
+  const node = nodeNamed(cluster, name)
+  if (own !== undefined) refuse(session, checkSameAddress(node, options.with, own))
+  const record = own ?? newRecord(session, options, name, found)
+  const moves = movesRecorded(record)
+  let differs = false
+  return {
+    record,
+    check: async () => {
+      if (own !== undefined) return []
+      const problems = await problemsOf(session, name, moves, { seen, suspended })
+      if (problems.length > 0) return problems
+      const hashes = await readHashes(session, seen)
+      differs = compareHashes(hashes).differing.includes(name)
+      return checkRemaining(hashes, name, seen)
+    },
+    needs: { leadsTo: moved(amongMembers(session, name, seen).cluster, moves) },
+    ask: async () => {
+      if (differs) return emit({ type: 'note', message: `the data of ${name} differs from that of the majority` })
+      const [elsewhere] = moves.length > 0 ? [] : nodeProblems(cluster, node, seen)
+      const serves = isHealthy(reached(seen, name))
+        ? `${name} is healthy`
+        : elsewhere && `${elsewhere.error.message}, so it may serve there`
+      if (own !== undefined || serves === undefined) return
+      if (!(await ask.confirm(`${serves}. Replace it anyway?`, '--yes'))) throw notConfirmed()
+    },
+    snapshot: { of: amongMembers(session, name, seen), without: name },
+    editInventory: async (keep) => ({ cluster: moved((await editMoves(session, moves, () => keep())).cluster, moves) }),
+    run: async (edited, about) => {
+      const { memberReplace: playbook } = await import('../../../playbooks/member-add.ts')
+      return replaceAndDisarm(edited, options, playbook({ id: String(record.args['id']) }), { name, seen, about })
+    },
+    report: async (edited) => {
+      warnOfOldHost(edited, moves, seen)
+      tellEndpoints(emit, edited.cluster)
+    },
+  }
+}
+
+function newRecord(
+  session: Session,
+  options: ReplaceOptions,
+  name: string,
+  { seen, suspended }: Found,
+): OperationRecord {
+  const { cluster } = session
+  const node = nodeNamed(cluster, name)
+  if (memberList(seen) === undefined) refuse(session, withoutList(cluster, name, seen, 'replaced'))
+  const member = memberNamed(cluster, name, seen)
+  if (member === undefined)
+    throw refusedError({
+      message: `etcd has no member ${name}`,
+      tried: 'read the member list',
+      next: `if it is new: etcd-deploy member add ${name}`,
+    })
+  const finish = `etcd-deploy member replace ${name}${namedInventory(options)}`
+  const args = { node: name, id: member.id, moves: moveOf(node, options.with), at: endpoints(node) }
+  return beginOperation({ name: operationName, args, finish }, suspended)
+}
+
+async function problemsOf(
+  session: Session,
+  name: string,
+  moves: readonly Move[],
+  { seen, suspended }: { seen: ObservedState; suspended: OperationRecord | undefined },
+): Promise<Problem[]> {
+  const { cluster } = session
+  const refused = await firstProblems([
+    () => checkQuorumToReplace(cluster, name, seen),
+    () => checkMoves(cluster, moves, seen),
+  ])
+  if (refused.length > 0) return refused
+  if (moves.length > 0) await refuseUnsayable(cluster, moves)
+  const among = amongMembers({ ...session, cluster: moved(cluster, moves) }, name, seen)
+  await refuseEarly(among, undefined, { joins: name, operation: suspended?.name ?? operationName })
+  return []
+}
+
+/** Returns the move to the address of `--with`. Without that option, the member keeps its address. */
+function moveOf(node: Node, address: string | undefined): Move[] {
+  if (address === undefined) return []
+  const problem = addressProblem(address)
+  if (problem !== undefined) throw usageError(problem)
+  const from = endpoints(node)
+  return [{ node: node.name, from, to: wished(from, { node: node.name, address: canonicalAddress(address) }) }]
+}
+
+/** Returns the cluster with the new addresses, also for SSH. */
+function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
+  const nodes = cluster.nodes.map((node) => {
+    const move = moves.find((each) => each.node === node.name)
+    return move === undefined ? node : { ...node, ...move.to, ssh: placeAfter(node.ssh, move) }
+  })
+  return { ...cluster, nodes }
+}
+
+/** Prints how to clean up the old host, which may be dead or still running. If the new host also has the old address, they are the same. */
+export function warnOfOldHost(
+  { cluster, emit }: Pick<Session, 'cluster' | 'emit'>,
+  [move]: readonly Move[],
+  seen: ObservedState,
+): void {
+  if (move === undefined) return
+  const own = reached(seen, move.node)?.addresses ?? []
+  if (own.some(({ address }) => address === move.from.peer.address)) return
+  emit({
+    type: 'warning',
+    host: move.node,
+    message: `its old host, ${move.from.peer.address}, was not cleaned up: ${toBeFeared}`,
+    next: byHand(clusterOn(cluster, move.node), 'if it ever answers again, as root there:'),
+  })
+}
+
+/** Refuses another address for an unfinished replacement: etcd may already have the new member at the first one. */
+function checkSameAddress(node: Node, address: string | undefined, recorded: OperationRecord): Problem[] {
+  const [asked] = moveOf(node, address)
+  const place = movesRecorded(recorded)[0]?.to ?? endpoints(node)
+  if (asked === undefined || sameEndpoints(asked.to, place)) return []
+  return refusal({
+    message: `${node.name} is already being replaced, at ${placeIn(place)}`,
+    tried: `replace it at ${placeIn(asked.to)}`,
+    next: [
+      `finish it first: ${recorded.finish}`,
+      `or, if that host is lost: etcd-deploy member remove ${node.name}, then add it to the inventory with another address, and run member add`,
+    ],
+  })
+}

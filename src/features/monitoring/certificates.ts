@@ -1,0 +1,50 @@
+import { join } from 'node:path'
+
+import { prometheusName as name } from '../../desired/client-certificate.ts'
+import { isClientRevoked } from '../../desired/revoked-clients.ts'
+import { refusedError } from '../../base/errors.ts'
+import { bundleOf } from '../../pki/certificate.ts'
+import { newestOf } from '../../pki/client-files.ts'
+import { isDue } from '../../pki/reissue.ts'
+import { confirmOverwrite, issueClient, writeClientFiles } from '../certificates/issue-client.ts'
+import { needStore, type LocalSession } from '../../session/local-session.ts'
+import { writeFiles } from '../../session/write-files.ts'
+import type { TlsFiles } from './scrape.ts'
+
+/** Writes what Prometheus needs for https into `out`, and returns the paths that these files have in `dir`. */
+export async function writeCertificates(session: LocalSession, out: string, dir: string): Promise<TlsFiles> {
+  const { cluster, tell } = session
+  const delivery = cluster.deliveries?.find(({ client }) => client === name)
+  if (delivery !== undefined) {
+    tell(`etcd-deploy up delivers the certificate of ${name} to ${delivery.directory}`)
+    return filesIn(delivery.directory)
+  }
+  const store = needStore(session)
+  if (cluster.tls.mode === 'server') {
+    await confirmOverwrite(session, store, out, name)
+    await writeFiles([{ path: join(out, 'ca.crt'), content: bundleOf(store.trust().client), mode: 0o644 }])
+    tell(`${out}: ca.crt`)
+    return { ca_file: join(dir, 'ca.crt') }
+  }
+  if (isClientRevoked(store, { name, kind: 'client' }))
+    throw refusedError({
+      message: `the client certificate of ${name} is revoked`,
+      next: `issue a new one with: etcd-deploy certs issue ${name}`,
+    })
+  const leaf = newestOf(store, name)
+  if (leaf === undefined || isDue(leaf.certificate, new Date())) await issueClient(session, name, {}, out)
+  else {
+    await confirmOverwrite(session, store, out, name)
+    await writeClientFiles(store, leaf, out)
+    tell(`${out}: ca.crt, ${name}.crt and ${name}.key`)
+  }
+  tell(
+    `${name}.key also gives access to the data; to scrape without it, set 'listen-metrics-urls': 'http://0.0.0.0:2381'`,
+  )
+  tell(`to renew the certificate on its machine automatically, set tls.clients.${name}.deliver`)
+  return filesIn(dir)
+}
+
+function filesIn(dir: string): TlsFiles {
+  return { ca_file: join(dir, 'ca.crt'), cert_file: join(dir, `${name}.crt`), key_file: join(dir, `${name}.key`) }
+}

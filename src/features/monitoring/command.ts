@@ -1,0 +1,69 @@
+import { readFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+
+import { stringify } from 'yaml'
+
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { notConfirmed } from '../../session/confirm.ts'
+import { withLocalSession, type LocalSession } from '../../session/local-session.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { writeFiles } from '../../session/write-files.ts'
+import { rulesOf } from './alert.ts'
+import { writeCertificates } from './certificates.ts'
+import { dashboardOf } from './dashboard.ts'
+import { memberAlerts } from './member-alerts.ts'
+import { scrapeJob, targetOf } from './scrape.ts'
+import { statusAlerts } from './status-alerts.ts'
+
+export interface MonitoringOptions extends CommonOptions {
+  out: string
+  dir?: string
+}
+
+export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
+  return withLocalSession(options, async (session) => {
+    const { cluster, tell } = session
+    const out = resolve(options.out)
+    const dir = options.dir ?? out
+    const mark = `Written by etcd-deploy monitoring for cluster ${cluster.name}; the next run replaces it.`
+    await confirmForeign(session, out, mark)
+    const targets = cluster.nodes.map((node) => targetOf(cluster, node))
+    const tls = targets.some(({ scheme }) => scheme === 'https')
+      ? await writeCertificates(session, out, dir)
+      : undefined
+    const scrape = { rule_files: [join(dir, names.rules)], scrape_configs: [scrapeJob(cluster, targets, tls)] }
+    const rules = rulesOf(cluster.name, [...memberAlerts(cluster), ...statusAlerts(cluster)])
+    const files = Object.entries({
+      [names.scrape]: `# ${mark}\n${yamlText(scrape)}`,
+      [names.rules]: `# ${mark}\n# ${credit}\n${yamlText({ groups: [{ name: `etcd-${cluster.name}`, rules }] })}`,
+      [names.dashboard]: `${JSON.stringify({ description: mark, ...dashboardOf(cluster) }, undefined, 2)}\n`,
+    })
+    await writeFiles(files.map(([name, content]) => ({ path: join(out, name), content, mode: 0o644 })))
+    tell(`${out}: ${Object.values(names).join(', ')}`)
+    tell(`Prometheus scrapes ${targets.map(({ scheme, address }) => `${scheme}://${address}`).join(', ')}`)
+    if (cluster.backup === undefined) tell('the inventory sets no backup, so no alert watches backups')
+    tell(`next: add the entries of ${names.scrape} to prometheus.yml, and let its user read ${dir}`)
+    tell('next: for alarms and certificates, run etcd-deploy status --metrics from cron (docs/monitoring.md)')
+    return exitCode.done
+  })
+}
+
+const names = { scrape: 'etcd-scrape.yml', rules: 'etcd-rules.yml', dashboard: 'etcd-dashboard.json' }
+
+const credit =
+  'Based on the alerts of the etcd authors: https://github.com/etcd-io/etcd/tree/main/contrib/mixin (Apache-2.0)'
+
+/** Prometheus reads YAML 1.1, in which a name such as `no` needs quotes. */
+function yamlText(value: object): string {
+  return stringify(value, { version: '1.1', lineWidth: 0 })
+}
+
+/** The directory may have rules of the user, or those of another cluster. */
+async function confirmForeign({ ask }: LocalSession, out: string, mark: string): Promise<void> {
+  for (const name of Object.values(names)) {
+    const path = join(out, name)
+    if ((await readFile(path, 'utf8').catch(() => mark)).includes(mark)) continue
+    const question = `etcd-deploy did not write ${path} for this cluster. Overwrite?`
+    if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
+  }
+}

@@ -1,0 +1,120 @@
+import { refusal, refusalOn, type Problem } from '../../engine/problem.ts'
+import { quorumOf } from '../../etcd/quorum.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '../../observe/member-data.ts'
+import { isHealthy, memberList, memberOfNode } from '../../observe/members.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import { quoted } from '../../session/options.ts'
+import { startOver } from '../backups/restore/form.ts'
+import { namesOf } from '../backups/restore/members.ts'
+import type { Restoration } from '../backups/restore/recorded.ts'
+import { checkSameMembers } from '../backups/restore/situation.ts'
+
+/** No flag overrides this check: a second cluster beside a working one would split the writes of the clients. */
+export function checkNoLeader({ service }: Cluster, seen: ObservedState): Problem[] {
+  const hosts = reachedHosts(seen)
+  const led = hosts.filter(
+    ([, on]) => isHealthy(on) || (on.etcd?.status?.leader !== undefined && !on.etcd.status.isLearner),
+  )
+  if (led.length > 0)
+    return refusal({
+      message: `the cluster has not lost its quorum: ${led.map(([name]) => name).join(', ')} ${led.length === 1 ? 'sees' : 'see'} a leader`,
+      tried: 'ask each member for its leader',
+      next: [
+        'to see what is wrong: etcd-deploy status',
+        'to replace a dead member without losing a write: etcd-deploy member replace NODE',
+        'to return to older data: etcd-deploy snapshot restore --replace FILE',
+      ],
+    })
+  // A learner holds no elections, so it never forgets its last leader. After a start, a member becomes ready only with a leader.
+  return hosts
+    .filter(
+      ([, { unit, etcd }]) =>
+        unit.active === 'active' && (etcd?.status === undefined || etcd.status.leader !== undefined),
+    )
+    .flatMap(([name, { etcd }]) =>
+      refusalOn(name, {
+        message: 'the member runs, but it is unknown whether it has a leader',
+        tried: 'ask the member for its leader',
+        answered: etcd?.trouble,
+        next: [
+          `if it serves no clients, stop it: etcd-deploy exec --sudo --on ${name} -- systemctl stop ${service.name}`,
+          'then run the same command again, which starts it to look for a leader',
+        ],
+      }),
+    )
+}
+
+/** A majority that can run has every acknowledged write, so a repair loses nothing. `total`: the number of members of the old cluster. */
+export function checkQuorumIsLost(cluster: Cluster, total: number, seen: ObservedState): Problem[] {
+  const able = reachedHosts(seen)
+    .filter(([name, on]) => hasWholeMember(clusterOn(cluster, name), on) && !crashes(on))
+    .map(([name]) => name)
+    .filter((name) => memberOfNode(cluster, name, seen)?.isLearner !== true)
+  const voters = total - (memberList(seen) ?? []).filter(({ isLearner }) => isLearner).length
+  if (able.length < quorumOf(voters)) return []
+  return refusal({
+    message: 'enough members have their data, so the cluster can get its quorum back without losing a write',
+    tried: 'count the members that have their data and do not crash',
+    answered: `quorum needs ${quorumOf(voters)} of ${voters} members; found ${able.join(', ')}`,
+    next: [
+      `if they are stopped: etcd-deploy start --on ${able.join(',')}`,
+      'if they run, find out why they elect no leader: etcd-deploy status',
+      // From 3.5 on, etcd does not list its members without quorum.
+      'if one of them was being added and has no vote yet: stop its service, delete it from the inventory, and run the same command again',
+    ],
+  })
+}
+
+function crashes({ unit, process }: ReachedHost): boolean {
+  if (unit.active === 'failed' || unit.sub === 'auto-restart') return true
+  return unit.active === 'activating' && unit.restarts > 0 && (process?.upS ?? 0) < 10
+}
+
+export function checkHostsAreLeft({ nodes }: Cluster, gone: readonly Node[]): Problem[] {
+  if (nodes.length > 0) return []
+  return refusal({
+    message: 'no host of the inventory answers',
+    next: [
+      'check the network of the controller first',
+      'if all hosts are lost, enter new ones in the inventory, and get the newest copy of a backup',
+      `then restore it: etcd-deploy recover --gone ${namesOf(gone).join(',')} --from FILE`,
+    ],
+  })
+}
+
+/** `recover` has stopped the survivors. One that is ready again has found a quorum, and may have newer writes than the chosen data. */
+export function checkStillStopped(seen: ObservedState, survivors: readonly string[]): Problem[] {
+  return reachedHosts(seen)
+    .filter(([name, { unit }]) => survivors.includes(name) && unit.active === 'active')
+    .flatMap(([name]) =>
+      refusalOn(name, {
+        message: 'the old cluster has had a quorum again since its data was copied',
+        next: [
+          'to keep the old cluster: etcd-deploy recover --abort',
+          'if that is too late: etcd-deploy snapshot save FILE, etcd-deploy down, etcd-deploy snapshot restore FILE',
+        ],
+      }),
+    )
+}
+
+/** Members with different data or member lists cannot form a cluster. `cluster`: the whole inventory; `left`: the number of hosts that answer. */
+export function checkSameRecovery(
+  cluster: Cluster,
+  recorded: Pick<Restoration, 'source' | 'members' | 'gone' | 'from'>,
+  { from, hasEnded, left }: { from: string | undefined; hasEnded: boolean; left: number },
+): Problem[] {
+  const { label = '', file = 'FILE' } = recorded.source ?? {}
+  if (left === 0)
+    return refusal({
+      message: 'no host of the inventory answers',
+      next: `if they are lost too, enter new ones, run etcd-deploy down, and then: etcd-deploy snapshot restore ${quoted(file)}`,
+    })
+  if (from !== recorded.from)
+    return refusal({
+      message: `this recovery has begun with the data of ${label}, which cannot be changed any more`,
+      next: ['run the same command without --from', startOver('FILE')],
+    })
+  return hasEnded ? checkSameMembers({ cluster }, recorded, startOver(quoted(file))) : []
+}

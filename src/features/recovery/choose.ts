@@ -1,0 +1,74 @@
+import { refusedError, type DeployError } from '../../base/errors.ts'
+
+/** Data from which the new cluster can be formed. Its raft term is of no use here, as that rises with every failed election. */
+export interface Source {
+  kind: 'survivor' | 'backup' | 'file'
+  /** The value of `--from` that selects it. */
+  name: string
+  label: string
+  /** Undefined if the data was not read. */
+  revision: number | undefined
+  keys?: number | null
+  /** Of the present keys and values. */
+  sum?: number | undefined
+  /** The revisions of another cluster cannot be compared with those of this one, so only the user can choose its data. */
+  isOfOtherCluster?: boolean
+  /** The reason why only the user can decide about this data. */
+  doubt?: string | undefined
+}
+
+/**
+ * Returns the source that `from` names, or the one with the highest revision. A survivor wins against a backup with the same revision, as
+ * leases and users change without a new revision. `command`: the command line without `--from`.
+ */
+export function chooseSource<T extends Source>(sources: readonly T[], from: string | undefined, command: string): T {
+  const readable = newestFirst(sources)
+  const chosen = readable.find(({ name, isOfOtherCluster }) =>
+    from === undefined ? isOfOtherCluster !== true : name === from,
+  )
+  if (chosen === undefined) throw noChoice(`the data of ${from ?? 'the survivors'} cannot be read`, sources, command)
+  const doubt = from === undefined ? doubtAbout(chosen, sources) : undefined
+  if (doubt !== undefined) throw noChoice(doubt, sources, command)
+  return chosen
+}
+
+/** The refusal that lists the sources from which the user can choose. */
+export function noChoice(message: string, sources: readonly Source[], command: string): DeployError {
+  return refusedError({
+    message,
+    tried: 'read the survivors and the backups on the hosts',
+    answered: sources.map(sourceText).join('\n') || undefined,
+    next: [
+      ...newestFirst(sources).map(
+        ({ name, revision }) => `to continue at revision ${revision}: ${command} --from ${name}`,
+      ),
+      `to restore the newest backup that you keep elsewhere: ${command} --from FILE`,
+    ],
+  })
+}
+
+function newestFirst<T extends Source>(sources: readonly T[]): T[] {
+  return sources
+    .filter(({ revision }) => revision !== undefined)
+    .toSorted(
+      (a, b) => (b.revision ?? 0) - (a.revision ?? 0) || Number(b.kind === 'survivor') - Number(a.kind === 'survivor'),
+    )
+}
+
+function doubtAbout(newest: Source, sources: readonly Source[]): string | undefined {
+  const doubted = sources.filter(({ doubt }) => doubt !== undefined).map(({ name }) => name)
+  if (doubted.length > 0) return `the data of ${doubted.join(', ')} may be damaged, so you must choose the source`
+  const rival = sources.find(
+    ({ kind, revision, keys, sum }) =>
+      kind === 'survivor' && revision === newest.revision && (keys !== newest.keys || sum !== newest.sum),
+  )
+  return (
+    rival &&
+    `${newest.name} and ${rival.name} have different keys or values at the same revision, so you must choose the source`
+  )
+}
+
+export function sourceText({ label, revision, keys, doubt }: Source): string {
+  const count = typeof keys === 'number' ? `, ${keys} key${keys === 1 ? '' : 's'}` : ''
+  return `${label}: revision ${revision ?? 'unknown'}${count}${doubt === undefined ? '' : `; ${doubt}`}`
+}

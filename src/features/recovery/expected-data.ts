@@ -1,0 +1,30 @@
+import { compareVersions } from '../../etcd/versions.ts'
+import { pushedVersion } from '../../observe/pushed-version.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import type { SnapshotFacts } from '../../preflight/data/snapshot.ts'
+import { largestDatabase } from '../backups/restore/database-sizes.ts'
+import type { Session } from '../../session/session.ts'
+import { readable, type Found } from './sources.ts'
+
+/** Describes the data that `recover` will restore, as far as this is possible before the survivors are stopped. */
+export async function expectedData(
+  session: Session,
+  seen: ObservedState,
+  sources: readonly Found[],
+  from: string | undefined,
+): Promise<SnapshotFacts> {
+  const usable = sources.filter(({ name, isOfOtherCluster }) =>
+    from === undefined ? isOfOtherCluster !== true : name === from,
+  )
+  const survivors = usable.filter(({ kind }) => kind === 'survivor').map(({ name }) => name)
+  const [first] = usable
+  if (survivors.length === 0 && first !== undefined) return readable(session, first)
+  const hosts = survivors.flatMap((name) => reached(seen, name) ?? [])
+  const versions = hosts.flatMap((on) => on.etcd?.status?.version ?? pushedVersion(session.cluster, on) ?? [])
+  return {
+    ...(await largestDatabase(session, survivors)),
+    // During an upgrade, the data has the format of the oldest member.
+    clusterVersion: versions.toSorted(compareVersions)[0] ?? null,
+    authEnabled: hosts.some(({ etcd }) => etcd?.refusesReads === true && (etcd.status?.errors ?? []).length === 0),
+  }
+}

@@ -1,0 +1,165 @@
+import { operationNames } from '../../engine/operation-names.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { refusedError, type DeployError } from '../../base/errors.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import { tellV2Keys, v2KeysOf, v2Sentence } from '../../observe/v2-keys.ts'
+import { openPki } from '../../pki/open.ts'
+import { checkDeletedData } from '../../preflight/data/deleted.ts'
+import { firstProblems } from '../../preflight/first-problems.ts'
+import { abortLine } from '../../preflight/operation/unfinished.ts'
+import { notConfirmed } from '../../session/confirm.ts'
+import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
+import type { Found, Plan } from '../../session/operation/run.ts'
+import { namedInventory, quoted } from '../../session/options.ts'
+import { checkRestore } from '../backups/restore/checks.ts'
+import { formCluster } from '../backups/restore/form.ts'
+import { checkGone, checkSilent, confirmGone, namedGone } from '../backups/restore/gone.ts'
+import { namesOf } from '../backups/restore/members.ts'
+import { checkOldMembers, warnOfReplaced } from '../backups/restore/old-cluster.ts'
+import { checkSameCa, presentClusterId, updateOlderPki } from '../backups/restore/older-pki.ts'
+import {
+  goneOption,
+  isRaised,
+  recordOf,
+  refuseLiveRun,
+  reportNewCluster,
+  warnOfCount,
+  withoutGoneNodes,
+} from '../backups/restore/plan.ts'
+import { restorationOf, type Restoration } from '../backups/restore/recorded.ts'
+import { raiseFor, revisionsText } from '../backups/restore/revision.ts'
+import { situationOf, type Situation } from '../backups/restore/situation.ts'
+import { rescueWrites } from '../backups/restore/start-over.ts'
+import type { Session } from '../../session/session.ts'
+import { checkHostsAreLeft, checkNoLeader, checkQuorumIsLost, checkSameRecovery, checkStillStopped } from './checks.ts'
+import { noChoice, sourceText } from './choose.ts'
+import type { RecoverOptions } from './command.ts'
+import { expectedData } from './expected-data.ts'
+import { findSources, takeNewest } from './sources.ts'
+
+export async function planRecovery(whole: Session, options: RecoverOptions, found: Found): Promise<Plan> {
+  await refuseLiveRun(whole)
+  const store = await openPki(whole.cluster.pki.dir, whole.cluster.name)
+  const now = situationOf(whole, found, store, presentClusterId(whole.cluster, found.seen, store))
+  const { session, seen, clusterId, survivors, earlier, settled, hasEnded } = now
+  if (store === undefined || clusterId === undefined) throw nothingToRecover(whole, options, now)
+  const { cluster, emit } = session
+  warnOfCount(session, now.gone)
+  const named = namedGone(options)
+  const from = options.from ?? earlier?.from
+  const command = `etcd-deploy recover${goneOption(now)}${namedInventory(options)}`
+  const skipHashCheck = options.skipHashCheck === true
+  const unproven = skipHashCheck ? ' --skip-hash-check' : ''
+  const finish = from === undefined ? command : `${command} --from ${quoted(from)}${unproven}`
+  const record = await recordOf(whole, found, now, { name: operationNames.recover, finish, args: { from } })
+  return {
+    record,
+    check: async () => {
+      if (settled !== undefined)
+        return firstProblems([
+          () => checkSameRecovery(whole.cluster, settled, { from, hasEnded, left: cluster.nodes.length }),
+          () => checkGone(whole, found.seen, now, named),
+        ])
+      const problems = await checkBeginning(whole, found.seen, { ...now, clusterId }, named)
+      if (earlier !== undefined && problems.some(({ warning }) => warning !== true))
+        emit({
+          type: 'warning',
+          message: 'recover is unfinished',
+          next: [`to keep the old cluster: ${abortLine(record)}`],
+        })
+      return problems
+    },
+    ask: async () => {
+      if (settled !== undefined) {
+        await confirmGone(now, named, finish)
+        return rescueWrites(now)
+      }
+      const search = { seen, clusterId, from, command, skipHashCheck }
+      const sources = await findSources(session, search)
+      if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))
+        throw noChoice('no host has data or a backup of this cluster', sources, command)
+      for (const source of sources) emit({ type: 'note', message: `found ${sourceText(source)}` })
+      refuse(session, await checkRestore(session, await expectedData(session, seen, sources, from)))
+      warnOfReplaced(session, record)
+      tellV2Keys(session, seen)
+      await confirmGone(now, named, finish)
+      if (earlier === undefined) await confirmRecovery(now, from)
+      await updateOlderPki(now)
+      const source = await takeNewest(session, sources, search)
+      return { source, raise: await raiseFor(now, source.revision) }
+    },
+    ...withoutGoneNodes(whole, now),
+    run: (_, about) =>
+      formCluster(session, options, about, { moreProblems: (later) => checkStillStopped(later, survivors) }),
+    report: (_, outcome, { intent }) => reportRecovery(session, restorationOf(intent.operation), outcome.seen),
+  }
+}
+
+function nothingToRecover({ cluster }: Session, options: RecoverOptions, { store, survivors }: Situation): DeployError {
+  const source =
+    options.from === undefined || survivors.includes(options.from)
+      ? undefined
+      : `${quoted(options.from)}${options.skipHashCheck === true ? ' --skip-hash-check' : ''}`
+  const restore = (what: string): string => `etcd-deploy snapshot restore ${what}${namedInventory(options)}`
+  const ofEmptyHosts = [
+    `to form a new cluster from a snapshot${store === undefined ? ', with a new CA for all clients' : ''}: ${restore(source ?? 'FILE')}`,
+    ...(source === undefined ? [`or from the newest backup on the hosts: ${restore('--latest')}`] : []),
+  ]
+  return refusedError({
+    message: `${cluster.pki.dir} records no cluster that could be recovered`,
+    next: [
+      ...(store === undefined ? ['if you have a copy of pki/, also an old one, put it beside the inventory'] : []),
+      ...(survivors.length === 0 ? ofEmptyHosts : ['without pki/, see "pki/ is lost" in docs/restore.md']),
+    ],
+  })
+}
+
+/** Finds the reasons not to give up the old cluster. */
+async function checkBeginning(
+  whole: Session,
+  all: ObservedState,
+  now: Situation & { clusterId: string },
+  named: readonly string[],
+): Promise<Problem[]> {
+  const { session, seen, store, clusterId, gone, total } = now
+  const { cluster } = session
+  const problems = await firstProblems([
+    () => checkNoLeader(whole.cluster, all),
+    () => checkSilent(whole.cluster, all),
+    () => checkHostsAreLeft(cluster, gone),
+    () => checkOldMembers(cluster, seen, clusterId),
+    () => checkDeletedData(cluster, seen),
+    () => checkQuorumIsLost(cluster, total, seen),
+    () => checkGone(whole, all, now, named),
+  ])
+  return problems.length > 0 ? [...problems, ...(await forgetStopped(whole))] : checkSameCa(cluster, seen, store)
+}
+
+async function confirmRecovery(
+  { session: { cluster, ask }, seen }: Situation,
+  from: string | undefined,
+): Promise<void> {
+  const data = from === undefined ? 'the newest data' : `the data of ${from}`
+  const v2 = v2Sentence(v2KeysOf(seen))
+  const question = `recover ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with ${data}. The last writes may be missing. Lost hosts leave the inventory. The old data is renamed, not deleted.${v2 === undefined ? '' : ` Also, ${v2}.`}`
+  if (!(await ask.typed(question, cluster.name, '--yes'))) throw notConfirmed()
+}
+
+async function reportRecovery(session: Session, recorded: Restoration, seen: ObservedState): Promise<void> {
+  const { cluster, emit } = session
+  const { label = '', revision = 0, file = '' } = recorded.source ?? {}
+  reportNewCluster(session, recorded)
+  emit({
+    type: 'note',
+    message: `the new cluster has the data of ${label}${revisionsText(revision, seen)}; the snapshot is ${file}`,
+  })
+  emit({
+    type: 'warning',
+    message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the lost members'} acknowledged may be missing${isRaised(revision, seen) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
+    next: [
+      'give all clients the new endpoints, and restart those that watch (kube-apiserver, controllers, schedulers)',
+    ],
+  })
+  reportGone(session, await forgetStopped(session))
+}

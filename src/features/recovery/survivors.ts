@@ -1,0 +1,71 @@
+import type { EtcdChange } from '../../desired/state.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { scriptFailure } from '../../engine/script-failure.ts'
+import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { seeHosts } from '../../observe/hosts.ts'
+import { hasWholeMember } from '../../observe/member-data.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import { unreachableHosts } from '../../session/hosts-provider.ts'
+import { databaseOf } from '../backups/restore/copy-database.ts'
+import { survivorsOf } from '../backups/restore/members.ts'
+import { applyWave, stopMembers, throwAll } from '../backups/restore/stop-members.ts'
+import type { Session } from '../../session/session.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { hostChange } from '../../steps/host-change.ts'
+import { checkNoLeader } from './checks.ts'
+
+/**
+ * Stops all survivors, each with its log applied to its database. Returns the reason for each survivor whose database cannot be trusted.
+ * The caller holds the locks.
+ */
+export async function settleSurvivors(session: Session, before: ObservedState): Promise<Map<NodeName, string>> {
+  const { cluster } = session
+  const doubts = new Map<NodeName, string>()
+  const survivors = survivorsOf(cluster, before)
+  const starts = cluster.nodes.flatMap((node) => {
+    const on = reached(before, node.name)
+    if (on === undefined || !survivors.includes(node.name) || on.unit.active === 'active') return []
+    if (hasWholeMember(clusterOn(cluster, node), on))
+      return [
+        startOnce(cluster, node, () => doubts.set(node.name, 'it cannot start, so its log may have later writes')),
+      ]
+    doubts.set(node.name, 'its log is missing')
+    return []
+  })
+  throwAll((await applyWave(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
+  // The members that were started may have found a leader, and the network may have healed during the questions.
+  const seen = await seeHosts(session)
+  refuse(session, [...unreachableHosts(cluster, seen), ...checkNoLeader(cluster, seen)])
+  for (const name of survivors)
+    if (reached(seen, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)
+      doubts.set(name, 'it reports the alarm CORRUPT')
+  await stopMembers(session, seen, starts.length === 0 ? 1 : 2)
+  return doubts
+}
+
+function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdChange {
+  const what = 'let the member apply its log'
+  const patienceS = Math.ceil(node.timeouts.startMs / 1000)
+  return hostChange(node.name, {
+    what,
+    why: 'after a crash, its database lacks the last writes',
+    script: {
+      text: applyLog,
+      args: [databaseOf(cluster, node.name), String(quietS), String(patienceS), ...memberAccess(cluster, node)],
+    },
+    timeoutMs: node.timeouts.startMs + 1_800_000,
+    explain: (failure) => {
+      if (failure.code !== exitCannotRun) return scriptFailure(node.name, what, failure)
+      onCannotRun()
+      return { host: node.name, message: 'the member cannot start', answered: failure.stderr }
+    },
+    after: () => ({}),
+  })
+}
+
+/** etcd commits its database every 100 ms while it applies entries. */
+const quietS = 3
+const exitCannotRun = 7
+const applyLog = shellFile(import.meta.url, './apply-log.sh')

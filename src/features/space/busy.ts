@@ -1,0 +1,43 @@
+import type { EtcdChange } from '../../desired/state.ts'
+import type { Probe } from '../../engine/playbook.ts'
+import { exitCode } from '../../base/errors.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { answerOf, withAnswer } from '../../observe/probe/answers.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { shellFile } from '../../base/shell-file.ts'
+
+/** Finds a running backup or defragmentation. */
+export function busyProbe({ service }: Pick<Cluster, 'service'>): Probe {
+  return { name: 'busy', script: { text: busy, args: [service.name, '0'] } }
+}
+
+/** Waits on every host that is busy, as a host saves the backup of another member. */
+export function waitsForBusy({ service }: Cluster, seen: ObservedState): EtcdChange[] {
+  return reachedHosts(seen).flatMap(([host, on]): EtcdChange[] => {
+    const work = answerOf(on, 'busy')?.stdout.trim() ?? ''
+    if (work === '') return []
+    const what = `wait for the running ${work}`
+    const cancel = `or cancel the backup: etcd-deploy exec --sudo --on ${host} -- systemctl stop ${service.name}-backup`
+    return [
+      {
+        host,
+        what,
+        why: 'no defragmentation may begin meanwhile',
+        waits: true,
+        script: { text: busy, args: [service.name, String(60 * longestMinutes)] },
+        timeoutMs: 2 * 60_000 * longestMinutes,
+        predict: (before) => withAnswer(before, host, 'busy', ''),
+        explain: () => ({
+          host,
+          message: `the ${work} still runs after ${longestMinutes} minutes`,
+          tried: what,
+          next: ['run the same command again to wait longer', ...(work === 'backup' ? [cancel] : [])],
+          exitCode: exitCode.refused,
+        }),
+      },
+    ]
+  })
+}
+
+const longestMinutes = 10
+const busy = shellFile(import.meta.url, './busy.sh')

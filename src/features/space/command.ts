@@ -1,0 +1,76 @@
+import { adminName } from '../../desired/certificate-requests.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { seeCompactor } from '../../observe/compactor.ts'
+import { seeWires } from '../../observe/network/tls-endpoints.ts'
+import { reachedHosts } from '../../observe/state.ts'
+import { openPki } from '../../pki/open.ts'
+import { seeMembers } from '../adoption/found/see-members.ts'
+import { readBackups } from '../backups/stored/read-backups.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { leftOutProblems } from './checks.ts'
+import { databasesOf, defragPays, isOutOfSpace, type Database } from './databases.ts'
+import { fullOn, growthPerDay } from './growth.ts'
+import { spaceText, type SpaceJson } from './report.ts'
+
+export interface SpaceOptions extends ChangeOptions {
+  keys?: true
+  reclaim?: true
+}
+
+/** Shows how full the databases are, and when they will reach the quota. */
+export async function space(options: SpaceOptions): Promise<ExitCode> {
+  if (options.reclaim === true) return (await import('./reclaim.ts')).reclaim(options)
+  return withSession({ command: 'space', stdout: 'answer' }, options, async (session) => {
+    const found = await readSpace(session, options)
+    const look = { colors: await colorsOf('stdout'), ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }) }
+    session.answer(`${options.json === true ? JSON.stringify(found) : spaceText(found, look)}\n`)
+    return found.outOfSpace || found.silent.length > 0 ? exitCode.failed : exitCode.done
+  })
+}
+
+async function readSpace(session: Session, { keys }: SpaceOptions): Promise<SpaceJson> {
+  const { cluster, seen } = await seeMembers(session)
+  const [databases, compactedBy, allBackups = []] = await Promise.all([
+    withPartInUse(session, databasesOf(seen)),
+    seeCompactor({ ...session, cluster }, seen),
+    cluster.backup && readBackups(session),
+  ])
+  refuse(session, leftOutProblems(cluster, databases))
+  const ids = reachedHosts(seen).map(([, { etcd, formed }]) => etcd?.clusterId ?? formed?.clusterId)
+  const backups = allBackups.filter(({ clusterId }) => ids.includes(clusterId))
+  const growth = growthPerDay(backups, Date.now())
+  const names = cluster.nodes.map(({ name }) => name)
+  return {
+    v: 1,
+    type: 'space',
+    members: names
+      .flatMap((name) => databases.filter((each) => each.name === name))
+      .map((database) => ({
+        name: database.name,
+        sizeBytes: database.sizeBytes,
+        inUseBytes: database.inUseBytes ?? null,
+        quotaBytes: database.quotaBytes === Infinity ? null : database.quotaBytes,
+        growthBytesPerDay: growth,
+        fullOn: fullOn(database, growth, Date.now()),
+        fragmented: defragPays(database),
+      })),
+    silent: names.filter((name) => databases.every((each) => each.name !== name)),
+    outOfSpace: isOutOfSpace(seen),
+    compactedBy,
+    keys: keys === true ? await (await import('./keys.ts')).largestPrefixes(session, backups[0], databases) : null,
+  }
+}
+
+/** etcd 3.3 reports the part in use only in its metrics. */
+async function withPartInUse(session: Session, databases: Database[]): Promise<Database[]> {
+  if (databases.every(({ inUseBytes }) => inUseBytes !== undefined)) return databases
+  const pki = await openPki(session.cluster.pki.dir, session.cluster.name).catch(() => undefined)
+  const wires = await seeWires(session, pki?.leaf(adminName, 'client'))
+  return databases.map((database) => {
+    const answer = wires.get(database.name)?.metrics
+    return answer?.kind === 'read' ? { ...database, inUseBytes: answer.metrics.dbSizeInUseBytes } : database
+  })
+}

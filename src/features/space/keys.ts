@@ -1,0 +1,48 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+
+import { snapshotStatus } from '../../etcd/snapshot-status.ts'
+import { fetchBackup } from '../backups/stored/fetch-backup.ts'
+import type { BackupJson } from '../backups/stored/read-backups.ts'
+import type { Session } from '../../session/session.ts'
+import { snapshotFolder } from '../../session/snapshot/folder.ts'
+import { takeSnapshot } from '../../session/snapshot/take.ts'
+import type { Database } from './databases.ts'
+import { Prefixes, type PrefixJson } from './prefixes.ts'
+
+export interface KeysJson {
+  /** The backup in which the keys were counted. Null for a new snapshot. */
+  backup: string | null
+  revision: number
+  /** The largest first. */
+  prefixes: PrefixJson[]
+}
+
+/** Counts on the controller, because a member can run out of memory if a client reads all keys. */
+export async function largestPrefixes(
+  session: Session,
+  newest: BackupJson | undefined,
+  databases: readonly Database[],
+): Promise<KeysJson> {
+  const backup = newest !== undefined && showsPresent(newest, databases, Date.now()) ? newest : undefined
+  const folder = await mkdtemp(join(snapshotFolder(session.cluster), 'keys-'))
+  const file = join(folder, 'snapshot.db')
+  try {
+    await (backup === undefined ? takeSnapshot(session, file) : fetchBackup(session, backup, file))
+    const prefixes = new Prefixes()
+    const { revision } = snapshotStatus(file, { onRevision: prefixes.add })
+    return { backup: backup?.name ?? null, revision, prefixes: prefixes.largest(20) }
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+/** A backup from before a sudden growth lacks the keys that the user looks for. */
+export function showsPresent(
+  backup: Pick<BackupJson, 'time' | 'sizeBytes'>,
+  databases: readonly Database[],
+  nowMs: number,
+): boolean {
+  const isAlike = ({ sizeBytes }: Database): boolean => Math.abs(sizeBytes - backup.sizeBytes) <= sizeBytes / 10
+  return databases.length === 0 || (nowMs - Date.parse(backup.time) < 86_400_000 && databases.some(isAlike))
+}

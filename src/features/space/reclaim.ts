@@ -1,0 +1,182 @@
+import type { Emit } from '../../engine/events.ts'
+import { operationNames } from '../../engine/operation-names.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { nearlyFull } from '../../etcd/quota.ts'
+import { retentionAdvice, seeCompactor, type Compactor } from '../../observe/compactor.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { isStopped, wouldRaiseAlarm } from '../../observe/stored-database.ts'
+import { checkUnfinished, recordedOperation } from '../../preflight/operation/unfinished.ts'
+import type { ClusterChange } from '../../session/cluster-change.ts'
+import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
+import { certificatesBeside } from '../../session/operation/beside.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { withoutNewNodes } from '../../session/without-new-nodes.ts'
+import { catchUpName } from '../../steps/catch-up.ts'
+import { bytesText } from '../../ui/units.ts'
+import { checkDefrag, checkHasQuorum, checkNotCorrupt, leftOutProblems } from './checks.ts'
+import { defragPays, healthyDatabases, isFull, isOutOfSpace, isTight, type Database } from './databases.ts'
+import { stillFragmented } from './defrag-plan.ts'
+import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
+import { onRunning, onStopped, type Reclaiming } from './run.ts'
+import { seeSettled } from './settle.ts'
+import { awaitStarting, compact, defragment, defragsIn, disarm, shrinkStopped, type Finished } from './steps.ts'
+
+/** Compacts, defragments and clears the alarm NOSPACE. It needs no operation record, as the members show what is left to do. */
+export function reclaim(options: ChangeOptions): Promise<ExitCode> {
+  return withSession({ command: 'space --reclaim' }, options, async (whole) => {
+    const before = await seeSettled(whole)
+    const finished: Finished[number][] = []
+    const emit: Emit = (event) => {
+      if (event.type === 'change-end' && event.outcome === 'done') finished.push(event)
+      whole.emit(event)
+    }
+    const session = { ...withoutNewNodes(whole, before), emit }
+    const { cluster } = session
+    const run = { session, options, before, change: await besideOperation(session, before) }
+    refuse(session, [...checkNotCorrupt(before), ...checkHasQuorum(cluster, before)])
+    const compactor = await seeCompactor(session, before)
+    // A full cluster is always compacted: kube-apiserver must write a key first, and etcd would wait until its retention has passed.
+    const compacts = isOutOfSpace(before) || (compactor !== 'etcd' && compactor !== 'kube-apiserver')
+    await checkBeforeCompaction(run, compacts)
+    if (!compacts)
+      emit({ type: 'note', message: `${compactor} compacts the history by itself, so this command keeps it` })
+    const revision = compacts ? await askToCompact(run) : undefined
+    let seen = await onRunning(run, {
+      'old revisions are deleted': revision === undefined ? [] : [awaitStarting, compact(revision, finished)],
+      'members are defragmented': [awaitStarting, defragment(cluster, finished)],
+    })
+    for (const name of session.restarted)
+      if (!defragsIn(finished).some((each) => each.name === name && each.way === 'stopped'))
+        session.restarted.delete(name)
+    // A larger quota is no answer to free space, but the writes must not wait for a member that has room.
+    failIfFragmented(healthyDatabases(seen).filter(isFull), finished)
+    if (isOutOfSpace(seen)) seen = await clearAlarm(run, seen)
+    const large = startable(run).filter((name) => wouldRaiseAlarm(cluster, name, seen))
+    seen = (await onStopped(run, large, { 'stopped members are defragmented': [shrinkStopped(finished)] })) ?? seen
+    failIfFragmented(healthyDatabases(seen), finished)
+    report(session, { before, seen, compactor, finished })
+    return exitCode.done
+  })
+}
+
+/** A compaction cannot be undone, and only it shows how much a member gains. So this checks all members that may gain enough. */
+async function checkBeforeCompaction({ session, options, before }: Reclaiming, compacts: boolean): Promise<void> {
+  const inUseBytes = compacts ? 0 : undefined
+  const names = healthyDatabases(before)
+    .filter((database) => defragPays({ ...database, inUseBytes: inUseBytes ?? database.inUseBytes }))
+    .map(({ name }) => name)
+  refuse(
+    session,
+    names.flatMap((name) => checkDefrag(session.cluster, name, before, inUseBytes)),
+  )
+  await confirmQuorumImpact(session, options, { names, why: 'to defragment it' }, before)
+}
+
+/** These operations may be paused for long, or cannot be finished while an alarm is active. Restarts do not disturb them. */
+async function besideOperation(session: Session, seen: ObservedState): Promise<ClusterChange> {
+  const unfinished = await recordedOperation(session.cluster, seen)
+  const beside = unfinished && (await certificatesBeside(unfinished))
+  refuse(session, checkUnfinished(unfinished, beside?.operation, seen))
+  return { ...beside, may: 'restart', isCertain: true, withoutUnreachable: true }
+}
+
+/** The stopped members that may run for a moment. These two operations stop members themselves, and start them when they resume. */
+function startable({ before, change }: Reclaiming): string[] {
+  if (change.operation === operationNames.execRolling || change.operation === 'upgrade') return []
+  return reachedHosts(before).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
+}
+
+async function askToCompact(run: Reclaiming): Promise<bigint> {
+  const { emit, ask } = run.session
+  const seen = run.before
+  const stopped = startable(run).join(', ')
+  const start = `if the stopped member on ${stopped} would raise the alarm NOSPACE later, it runs for a moment, without clients, to be compacted too`
+  if (stopped !== '') emit({ type: 'warning', message: start })
+  const also = stopped === '' ? '' : `, and start ${stopped} for a moment if needed`
+  const revisions = reachedHosts(seen).flatMap(([, { etcd }]) => etcd?.status?.revision ?? [])
+  const revision = revisions.reduce((highest, each) => (each > highest ? each : highest), 1n)
+  const message = `the compaction deletes old values of keys before revision ${revision}; slow watchers must then read everything again`
+  emit({ type: 'warning', message })
+  if (
+    !(await ask.confirm(`Delete the old values of all keys${also}? Slow watchers must read everything again.`, '--yes'))
+  )
+    throw notConfirmed()
+  return revision
+}
+
+function failIfFragmented(databases: readonly Database[], finished: Finished): void {
+  const names = stillFragmented(databases, defragsIn(finished)).map(({ name }) => name)
+  if (names.length === 0) return
+  throw new DeployError({
+    host: names.join(', '),
+    message: 'the database has much free space again: a member that misses many writes gets the file of the leader',
+    tried: 'defragment the member',
+    next: 'run the same command again while the clients write less',
+  })
+}
+
+async function clearAlarm(run: Reclaiming, seen: ObservedState): Promise<ObservedState> {
+  const cluster = await withLargerQuota(run.session, healthyDatabases(seen).filter(isTight))
+  const now = cluster === undefined ? run : { ...run, session: { ...run.session, cluster } }
+  if (cluster !== undefined) {
+    await onRunning(now, { 'members have the larger quota': [awaitStarting, raiseQuota] })
+    const stopped = reachedHosts(seen).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
+    await onStopped(now, stopped, { 'stopped members have the larger quota': [raiseQuotaOfStopped] })
+  }
+  const after = await onRunning(now, { 'the alarm is cleared': [disarm] })
+  if (!isOutOfSpace(after)) return after
+  throw new DeployError({
+    message: 'the alarm NOSPACE is still active, or clients have filled the quota again',
+    tried: 'clear the alarm',
+    next: ['find the keys that take the space: etcd-deploy space --keys', 'then run the same command again'],
+  })
+}
+
+/** Returns undefined if the quota stays as it is. As long as some room is left, the writes do not depend on a larger one. */
+async function withLargerQuota(session: Session, tight: readonly Database[]): Promise<Session['cluster'] | undefined> {
+  if (tight.length === 0) return undefined
+  try {
+    const edited = await (await import('./larger-quota.ts')).offerLargerQuota(session, tight)
+    return { ...edited, nodes: edited.nodes.filter(({ name }) => session.connections.has(name)) }
+  } catch (error) {
+    if (tight.some(isFull) || !(error instanceof DeployError) || error.exitCode !== exitCode.refused) throw error
+    return undefined
+  }
+}
+
+function report(
+  session: Session,
+  {
+    before,
+    seen,
+    compactor,
+    finished,
+  }: { before: ObservedState; seen: ObservedState; compactor: Compactor; finished: Finished },
+): void {
+  const { cluster, emit } = session
+  const databases = healthyDatabases(seen).toSorted((a, b) => a.name.localeCompare(b.name))
+  for (const { name, sizeBytes } of databases) {
+    const was = healthyDatabases(before).find((each) => each.name === name)?.sizeBytes ?? sizeBytes
+    const result = was > sizeBytes ? `was ${bytesText(was)}` : 'too little of it is free to gain space'
+    emit({ type: 'note', message: `${name}: the database has ${bytesText(sizeBytes)} (${result})` })
+  }
+  const stopped = finished.flatMap(({ host, what }) => (what === catchUpName ? [{ name: host }] : []))
+  for (const { name } of stopped) {
+    const size = bytesText(reached(seen, name)?.storedBytes ?? 0)
+    emit({ type: 'note', message: `${name}: the database has ${size}, and the member stays stopped` })
+  }
+  if (isOutOfSpace(before)) emit({ type: 'note', message: 'the cluster accepts writes again' })
+  refuse(session, leftOutProblems(cluster, [...databases, ...stopped], { wasFull: isOutOfSpace(before) }))
+  const isNearlyFull = databases.some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
+  if (isNearlyFull || databases.some(isTight))
+    emit({
+      type: 'warning',
+      message: isNearlyFull
+        ? 'the data still takes more than 80 % of the quota'
+        : 'so little of the quota is left that a few writes beside large values can fill it',
+      next: ['set a larger quota-backend-bytes in the inventory, or find keys to delete: etcd-deploy space --keys'],
+    })
+  if (compactor === 'none') emit({ type: 'warning', message: 'the history will grow again', next: [retentionAdvice] })
+}

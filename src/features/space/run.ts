@@ -1,0 +1,76 @@
+import type { EtcdStage } from '../../desired/state.ts'
+import { converge } from '../../engine/run.ts'
+import { DeployError } from '../../base/errors.ts'
+import type { NodeName } from '../../inventory/model.ts'
+import { reached, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import type { ClusterChange } from '../../session/cluster-change.ts'
+import { openProvider } from '../../session/etcd-provider.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { contextOf, type Session } from '../../session/session.ts'
+import { withPlaybook } from '../../session/with-playbook.ts'
+import { checkDefrag, checkNotCorrupt } from './checks.ts'
+import { defragsIn } from './steps.ts'
+
+export interface Reclaiming {
+  session: Session
+  options: ChangeOptions
+  change: ClusterChange
+  /** The state before the first change. */
+  before: ObservedState
+}
+
+type StepsByStage = Record<string, EtcdStage['steps']>
+
+/** Changes the members that run. Whatever is wrong with the hosts of the others does not stop the repair. */
+export function onRunning(run: Reclaiming, stepsByStage: StepsByStage): Promise<ObservedState> {
+  const running = run.session.cluster.nodes.filter(({ name }) => runs(reached(run.before, name)))
+  return applyOn(
+    run,
+    running.map(({ name }) => name),
+    stepsByStage,
+  )
+}
+
+/** A failure is only a warning, because the member may be stopped for that very reason. Returns the last state that was read. */
+export async function onStopped(
+  run: Reclaiming,
+  names: readonly NodeName[],
+  stepsByStage: StepsByStage,
+): Promise<ObservedState | undefined> {
+  const { emit, signal } = run.session
+  let seen: ObservedState | undefined
+  for (const name of names) {
+    try {
+      seen = await applyOn(run, [name], stepsByStage)
+    } catch (error) {
+      if (signal.aborted || !(error instanceof DeployError)) throw error
+      const { message, answered, next } = error
+      emit({ type: 'warning', host: name, message: answered ? `${message}: ${answered}` : message, next })
+    }
+  }
+  return seen
+}
+
+async function applyOn(
+  run: Reclaiming,
+  names: readonly NodeName[],
+  stepsByStage: StepsByStage,
+): Promise<ObservedState> {
+  const session = { ...run.session, on: new Set(names) }
+  const { cluster } = session
+  // No stage counts as reached in advance: whether it has work shows only after the stage before it.
+  const stages = Object.entries(stepsByStage).flatMap(([name, steps]) =>
+    steps.length === 0 ? [] : [{ name, steps, reached: () => false }],
+  )
+  const provider = await openProvider(session, run.change)
+  withPlaybook(provider, { stages, check: (_, seen) => checkNotCorrupt(seen) }, cluster)
+  const { guard } = provider
+  provider.guard = (next, want, seen) =>
+    defragsIn([next]).flatMap(({ name }) => checkDefrag(cluster, name, seen))[0] ?? guard(next, want, seen)
+  return (await converge(stages, provider, contextOf(session, run.options))).seen
+}
+
+/** A member that keeps crashing has a process now and then. */
+function runs(on: ReachedHost | undefined): boolean {
+  return on?.process !== undefined && (on.unit.active === 'active' || on.unit.restarts === 0)
+}

@@ -1,0 +1,154 @@
+import { withoutAlarms } from '../../observe/active-alarms.ts'
+import type { EtcdChange, EtcdStep } from '../../desired/state.ts'
+import { layoutOf } from '../../etcd/layout.ts'
+import { atLeast } from '../../etcd/versions.ts'
+import { failuresSurvived } from '../../etcd/quorum.ts'
+import { nearlyFull } from '../../etcd/quota.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { hasQuorum, isHealthy, isLeader, memberArguments, transfereeFor, voters } from '../../observe/members.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import { reclaimedMark, wouldRaiseAlarm } from '../../observe/stored-database.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { catchUp, catchUpName } from '../../steps/catch-up.ts'
+import { memberFailure, memberState } from '../../steps/scripts/startup-failure.ts'
+import { start } from '../../steps/start.ts'
+import { bytesText } from '../../ui/units.ts'
+import { busyProbe, waitsForBusy } from './busy.ts'
+import { healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
+import { nextDefrag, type Defrag } from './defrag-plan.ts'
+
+/** The changes that this run has finished. The hosts do not show them: clients may have filled the space again. */
+export type Finished = readonly Pick<EtcdChange, 'host' | 'what'>[]
+
+/** Waits for members that are starting, as after an interrupted run. A member that the user has stopped stays so. */
+export const awaitStarting: EtcdStep = {
+  ...start,
+  next: (want, seen) => start.next(want, seen).filter(({ waits }) => waits === true),
+}
+
+export function compact(revision: bigint, finished: Finished): EtcdStep {
+  const what = 'compact the history'
+  return {
+    name: 'compact',
+    next: ({ cluster }, seen) =>
+      healthyNodes(cluster, seen)
+        .filter(({ name }) => !finished.some((each) => each.host === name && each.what === what))
+        .map((node) => ({
+          ...longChange(node),
+          what,
+          why: `up to revision ${revision}`,
+          script: {
+            text: scripts.compact,
+            args: [...memberAccess(cluster, node), String(revision), markFor(cluster, seen)],
+          },
+        })),
+  }
+}
+
+export function defragment(cluster: Cluster, finished: Finished): EtcdStep {
+  return {
+    name: 'defragment',
+    barrier: true,
+    probe: busyProbe(cluster),
+    next: (_, seen) => {
+      const canSpareVoter = failuresSurvived(voters(cluster, seen)) > 0
+      const next = nextDefrag(healthyDatabases(seen), defragsIn(finished), { canSpareVoter })
+      const node = cluster.nodes.find(({ name }) => name === next?.name)
+      if (next === undefined || node === undefined) return []
+      const waits = waitsForBusy(cluster, seen)
+      return waits.length > 0 ? waits : [defragChange(cluster, node, next, seen)]
+    },
+  }
+}
+
+/** Stopped members stay stopped, but must not bring the alarm back when they start. */
+export function shrinkStopped(finished: Finished): EtcdStep {
+  return {
+    name: 'stopped members',
+    next: ({ cluster }, seen) =>
+      cluster.nodes
+        .filter(({ name }) => !finished.some(({ host, what }) => host === name && what === catchUpName))
+        .filter(({ name }) => wouldRaiseAlarm(cluster, name, seen))
+        .map((node) => catchUp(cluster, node, seen, 'it has missed the compaction')),
+  }
+}
+
+export const disarm: EtcdStep = {
+  name: 'disarm',
+  next: ({ cluster }, seen) => {
+    const [node] = healthyNodes(cluster, seen)
+    if (node === undefined || !isOutOfSpace(seen) || healthyDatabases(seen).some(isFull)) return []
+    const script = { text: scripts.disarm, args: memberAccess(cluster, node) }
+    return [
+      {
+        ...longChange(node),
+        what: 'clear the alarm NOSPACE',
+        why: 'the members have room again',
+        script,
+        predict: withoutAlarms,
+        explain: ({ stderr }) => ({
+          host: node.name,
+          message: 'the cluster still rejects writes',
+          tried: 'clear the alarm NOSPACE, and grant a lease',
+          answered: stderr,
+          next: ['find the cause: etcd-deploy status', 'then run the same command again'],
+        }),
+      },
+    ]
+  },
+}
+
+function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, seen: ObservedState): EtcdChange {
+  const { name, version, sizeBytes, inUseBytes, way } = defrag
+  const { paths, service } = clusterOn(cluster, node)
+  const on = reached(seen, name)
+  const transferee = on !== undefined && isLeader(on) ? (transfereeFor(seen, name) ?? '') : ''
+  const offline = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
+  return {
+    ...longChange(node),
+    what: defragNames[way],
+    why: `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`,
+    takesDown: name,
+    script: { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
+    stateOf: memberState,
+    explain: memberFailure(cluster, node, defragNames[way], hasQuorum(cluster, seen)),
+  }
+}
+
+/** The program that defragments the file of a stopped member. An adopted 3.5 may lack etcdutl, and its etcdctl can still do it. */
+export function defragTool(cluster: Cluster, version: string): string {
+  return layoutOf(cluster)[atLeast(version, '3.6') ? 'etcdutl' : 'etcdctl']
+}
+
+export function defragsIn(finished: Finished): Defrag[] {
+  const ways = ['stopped', 'serving'] as const
+  return finished.flatMap(({ host, what }) =>
+    ways.filter((way) => defragNames[way] === what).map((way) => ({ name: host, way })),
+  )
+}
+
+const defragNames = { stopped: 'stop and defragment the member', serving: 'defragment the serving member' }
+
+/** The sizes after these changes cannot be predicted. */
+function longChange({ name, timeouts }: Node): Pick<EtcdChange, 'host' | 'timeoutMs' | 'predict'> {
+  return { host: name, timeoutMs: 3_600_000 + 2 * timeouts.startMs, predict: (seen) => seen }
+}
+
+/** Empty if a member that repeats the writes up to now stays well below the quota. */
+function markFor(cluster: Cluster, seen: ObservedState): string {
+  const isLarge = healthyDatabases(seen).some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
+  return isLarge || isOutOfSpace(seen) ? reclaimedMark(cluster) : ''
+}
+
+function healthyNodes({ nodes }: Cluster, seen: ObservedState): Node[] {
+  return nodes.filter(({ name }) => isHealthy(reached(seen, name)))
+}
+
+const scripts = {
+  compact: shellFile(import.meta.url, './compact.sh'),
+  stopped: shellFile(import.meta.url, './defrag-stopped.sh'),
+  serving: shellFile(import.meta.url, './defrag-serving.sh'),
+  disarm: shellFile(import.meta.url, './disarm.sh'),
+}

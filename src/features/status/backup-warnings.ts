@@ -1,0 +1,108 @@
+import { warningOn, type Problem } from '../../engine/problem.ts'
+import type { Backup } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { reachedHosts } from '../../observe/state.ts'
+import type { ListedHost } from '../backups/stored/backup-model.ts'
+import { lowSpaceProblems } from '../backups/stored/backup-space.ts'
+import { newestFirst } from '../backups/stored/choose-backup.ts'
+import { listingWarnings } from '../backups/stored/read-backups.ts'
+import { quoted } from '../../session/options.ts'
+import { bytesText } from '../../ui/units.ts'
+import type { StatusReading } from './reading.ts'
+
+/** The problems of the backups on each host, and of the disks that they may share with the data. */
+export function backupWarnings(reading: StatusReading, clusterId: string | undefined): StatusReading['warnings'] {
+  const { cluster, backupHosts = [] } = reading
+  const { backup, service } = cluster
+  const listed = backupHosts.filter((host) => 'backups' in host)
+  const each = (check: (backup: Backup, host: ListedHost) => Problem[]): Problem[] =>
+    backup === undefined ? [] : listed.flatMap((host) => check(backup, host))
+  const urgent = [
+    ...listingWarnings(backupHosts),
+    ...each(lowSpaceProblems),
+    ...each((wanted, host) => unusable(wanted, host, clusterId)),
+    ...fullDisks(reading, listed),
+  ]
+  // One failed run is no emergency: the next one may succeed before the newest backup is too old.
+  const others = [...each(futureDates), ...listed.flatMap((host) => failedRuns(service.name, host))]
+  return [
+    ...urgent.map((problem) => ({ ...warningOf(problem), needsAttention: true as const })),
+    ...others.map(warningOf),
+  ]
+}
+
+function warningOf({ error: { host, message, next } }: Problem): StatusReading['warnings'][number] {
+  return { host, message, next }
+}
+
+function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId: string | undefined): Problem[] {
+  const own = newestFirst(backups).filter((backup) => clusterId === undefined || backup.clusterId === clusterId)
+  const [newest] = own
+  const uncopied = own.find(({ copyFailed, suspect }) => copyFailed && suspect === null)
+  const again = `etcd-deploy backup now --on ${host}`
+  const problems: Problem[] = []
+  if (newest !== undefined && newest.suspect !== null)
+    problems.push(
+      warningOn(host, {
+        message: `its newest backup, ${newest.name}, is suspect: ${newest.suspect}`,
+        next: ['compare the data of all members: etcd-deploy status --deep', `then save another one: ${again}`],
+      }),
+    )
+  if (copyWith !== undefined && uncopied !== undefined)
+    problems.push(
+      warningOn(host, {
+        message: `copyWith could not copy the backup ${uncopied.name}`,
+        next: `to copy it, and see why it fails: ${again}`,
+      }),
+    )
+  return problems
+}
+
+/** The member stops if it cannot create its next log file. */
+function fullDisks({ cluster, seen }: StatusReading, listed: readonly ListedHost[]): Problem[] {
+  const named = listed.filter(({ disk }) => disk.isShared && disk.freeBytes < twoLogFiles).map(({ host }) => host)
+  return reachedHosts(seen).flatMap(([host, on]) => {
+    const { data, wal = data } = clusterOn(cluster, host).paths
+    const full = [data, wal].find((path) => 1024 * (on.space.get(path)?.freeKiB ?? Infinity) < twoLogFiles)
+    if (full === undefined || on.process === undefined || named.includes(host)) return []
+    return warningOn(host, {
+      message: `the member will stop if the disk of ${full} fills up: less than ${bytesText(twoLogFiles)} are free`,
+    })
+  })
+}
+
+const twoLogFiles = 128 * 2 ** 20
+
+function futureDates({ directory }: Backup, { host, backups }: ListedHost): Problem[] {
+  const misdated = backups.findLast(({ isFutureDated }) => isFutureDated)
+  if (misdated === undefined) return []
+  const path = `${directory}/${misdated.clusterId}/${misdated.name}.db`
+  return [
+    warningOn(host, {
+      message: `the backup ${misdated.name} has a date in the future, so it does not count as a recent one`,
+      next: [
+        'check the clocks: etcd-deploy exec -- date -u',
+        `once there is a newer backup, you can delete it: etcd-deploy exec --sudo --on ${host} -- rm ${quoted(path)}`,
+      ],
+    }),
+  ]
+}
+
+function failedRuns(service: string, { host, failed }: ListedHost): Problem[] {
+  const runs = [
+    { what: 'backup', cause: failed.backup, again: `backup now --on ${host}` },
+    {
+      what: 'restore test',
+      cause: failed.test,
+      again: `exec --sudo --on ${host} -- systemctl start ${service}-backup-test`,
+    },
+  ]
+  return runs.flatMap(({ what, cause, again }) =>
+    cause === undefined
+      ? []
+      : warningOn(host, {
+          message: `its last ${what} has failed: ${cause}`,
+          next: `to try again: etcd-deploy ${again}`,
+        }),
+  )
+}

@@ -1,0 +1,61 @@
+import { layoutOf } from '../../etcd/layout.ts'
+import { reachedHosts } from '../../observe/state.ts'
+import type { BackupJson } from '../backups/stored/read-backups.ts'
+import type { BackupAge, BackupsStatus } from './model.ts'
+import type { StatusReading } from './reading.ts'
+
+/** Returns the newest backup, the newest that was copied and the newest that was restored in a test, and whether they are too old. */
+export function backupsStatus(reading: StatusReading, clusterId: string | undefined): BackupsStatus | null {
+  const { backups, cluster, now } = reading
+  const { backup } = cluster
+  if (backups === undefined || backup === undefined) return null
+  // Those of a removed cluster do not have the current data.
+  const ofCluster = backups.filter((each) => clusterId === undefined || each.clusterId === clusterId)
+  const own = ofCluster.filter(({ suspect, isFutureDated }) => suspect === null && !isFutureDated)
+  const { everyS, testS } = backup
+  const secondsSince = (time: string): number => Math.max(0, Math.round((now.getTime() - Date.parse(time)) / 1000))
+  const { backupTimer, backupSettings } = layoutOf(cluster)
+  /** The timers need time for the first backup. Without timers, `status` reports their installation as drift. */
+  const isDue = (ageS: number | undefined, intervalS: number, installed = backupTimer): boolean =>
+    Math.min(ageS ?? Infinity, installedForS(reading, installed) ?? 0) > 2 * intervalS
+  const newest = latest(own, ({ time }) => time)
+  const copied = latest(own, (each) => (each.copied === null ? null : each.time))
+  const tested = latest(ofCluster, (each) => each.tested)
+  const ageOf = (found: typeof newest): BackupAge | null =>
+    found === undefined ? null : { ...nameOf(found.backup), time: found.at, ageSeconds: secondsSince(found.at) }
+  const ages = { newest: ageOf(newest), copied: ageOf(copied), tested: ageOf(tested) }
+  return {
+    ...ages,
+    everySeconds: everyS,
+    testSeconds: testS ?? null,
+    backupDue: isDue(ages.newest?.ageSeconds, everyS),
+    // The settings contain the command, and may be newer than the timer.
+    copyDue: backup.copyWith !== undefined && isDue(ages.copied?.ageSeconds, everyS, backupSettings),
+    testDue: testS !== undefined && isDue(ages.tested?.ageSeconds, testS),
+  }
+}
+
+function nameOf({ name, host }: BackupJson): Pick<BackupJson, 'name' | 'host'> {
+  return { name, host }
+}
+
+function latest(
+  backups: readonly BackupJson[],
+  timeOf: (backup: BackupJson) => string | null,
+): { backup: BackupJson; at: string } | undefined {
+  return backups
+    .flatMap((backup) => {
+      const at = timeOf(backup)
+      return at === null ? [] : [{ backup, at }]
+    })
+    .toSorted((one, other) => Date.parse(other.at) - Date.parse(one.at))[0]
+}
+
+/** The longest time for which a host has had this file unchanged. */
+function installedForS({ seen, now }: StatusReading, path: string): number | undefined {
+  const ages = reachedHosts(seen).flatMap(([, on]) => {
+    const file = on.files.get(path)
+    return file === undefined ? [] : [now.getTime() / 1000 - file.modifiedS]
+  })
+  return ages.length === 0 ? undefined : Math.max(...ages)
+}

@@ -1,0 +1,239 @@
+import { formsNewCluster } from '../../engine/operation-names.ts'
+import { isUntouched, restorationOf } from '../backups/restore/recorded.ts'
+import { failuresSurvived, quorumOf, type Voter } from '../../etcd/quorum.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { hasMemberData } from '../../observe/member-data.ts'
+import { ownershipOf } from '../../observe/ownership.ts'
+import { reachedHosts, type ReachedHost } from '../../observe/state.ts'
+import { abortLine, unfinishedOperation } from '../../preflight/operation/unfinished.ts'
+import { alarmStatus, clusterAlarms } from '../../observe/cluster-alarms.ts'
+import { backupWarnings } from './backup-warnings.ts'
+import { backupsStatus } from './backups.ts'
+import { certificates, certificatesDue, unexpectedCertificates } from './certificates.ts'
+import { judge, votes, type Judged } from './health.ts'
+import { brokenLinks, links, rejectedWarnings } from './links.ts'
+import { memberReadings, type MemberReading } from './member-reading.ts'
+import type { ClusterStatus, DriftStatus, MemberStatus, OperationStatus, QuorumStatus } from './model.ts'
+import type { StatusReading } from './reading.ts'
+import { quotaOf } from '../../etcd/quota.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+
+export function statusOf(reading: StatusReading): ClusterStatus {
+  const { cluster, seen, now } = reading
+  const readings = memberReadings(reading)
+  const judged = readings.map((member) => ({
+    member,
+    verdict: isSetUpByHand(cluster, member) ? byHand : judge(member),
+  }))
+  const whole = {
+    index: leaderIndex(readings),
+    term: highest(readings.map(({ status }) => status?.raftTerm)),
+    revision: highest(readings.map(({ status }) => status?.revision)),
+  }
+  const members = judged.map(({ member, verdict }) => memberStatus(reading, readings, { member, verdict, ...whole }))
+  const clusterId = readings.map((member) => member.status?.clusterId).find((id) => id !== undefined)
+  const warnings = [
+    ...reading.warnings,
+    ...unexpectedCertificates(reading),
+    ...rejectedWarnings(reading),
+    ...backupWarnings(reading, clusterId),
+  ]
+  const status = {
+    v: 1 as const,
+    type: 'status' as const,
+    cluster: cluster.name,
+    time: now.toISOString(),
+    clusterId: clusterId ?? null,
+    deployed: reachedHosts(seen).some(
+      ([host, on]) =>
+        !hasForeignUnit(cluster, on) &&
+        (on.formed !== undefined || on.unit.loaded || hasMemberData(clusterOn(cluster, host), on)),
+    ),
+    quorum: quorumStatus(judged, reading.recordedVoters),
+    raftTerm: numberOrNull(whole.term),
+    revision: numberOrNull(whole.revision),
+    members,
+    alarms:
+      reading.asked?.alarms === undefined
+        ? null
+        : clusterAlarms(
+            reading.asked.alarms,
+            cluster,
+            readings.some(({ listKnown }) => listKnown) ? members : undefined,
+          ),
+    ...(reading.integrity && { integrity: reading.integrity }),
+    brokenLinks: brokenLinks(members),
+    operation: operationStatus(reading),
+    drift: driftStatus(reading),
+    certificatesDue: certificatesDue(reading),
+    ...(reading.deliveries && { deliveries: reading.deliveries }),
+    ...(reading.clientCertificates?.[0] && { clientCertificates: reading.clientCertificates }),
+    backups: backupsStatus(reading, clusterId),
+    warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
+  }
+  return { ...status, exitCode: exitCodeFor(status) }
+}
+
+/** It may serve a healthy cluster that etcd-deploy does not manage, and whose quorum it must not judge. */
+function isSetUpByHand(cluster: Cluster, { host }: MemberReading): boolean {
+  return host !== undefined && hasForeignUnit(cluster, host)
+}
+
+function hasForeignUnit(cluster: Cluster, on: ReachedHost): boolean {
+  const unit = ownershipOf(cluster, on, 'unit')
+  return on.formed === undefined && unit.kind === 'foreign' && unit.cluster === undefined
+}
+
+const byHand: Judged = { health: 'stopped', trouble: 'etcd-deploy did not set up the etcd on this host', next: [] }
+
+interface Whole {
+  index: bigint | undefined
+  term: bigint | undefined
+}
+
+function memberStatus(
+  reading: StatusReading,
+  all: readonly MemberReading[],
+  { member, verdict, index, term }: Whole & { member: MemberReading; verdict: Judged },
+): MemberStatus {
+  const { cluster, now } = reading
+  const { name } = member
+  return {
+    name,
+    id: member.entry?.id ?? member.status?.memberId ?? null,
+    inInventory: member.node !== undefined,
+    role: roleOf(member, term),
+    ...verdict,
+    hostReached: member.host !== undefined,
+    version: member.status?.version ?? null,
+    db: database(member),
+    alarms: member.alarms?.map((kind) => alarmStatus(kind, cluster)) ?? null,
+    raft: raft(member, index),
+    ...links(reading, member, all),
+    upSeconds: upSeconds(member, now),
+    certificates: certificates(reading, name),
+  }
+}
+
+function roleOf({ status, entry, host }: MemberReading, term: bigint | undefined): MemberStatus['role'] {
+  if (status !== undefined && status.leader === status.memberId && status.raftTerm === term) return 'leader'
+  if (status?.isLearner === true || entry?.isLearner === true) return 'learner'
+  return status === undefined && entry === undefined && host?.process === undefined ? null : 'voter'
+}
+
+/** Counts the voters in the member list, or, if the list is unknown, the members in `pki/` or the nodes that are not known to be learners. */
+function quorumStatus(
+  judged: readonly { member: MemberReading; verdict: Judged }[],
+  recorded: readonly string[] = [],
+): QuorumStatus {
+  const shown = judged
+    .filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
+      listKnown ? entry?.isLearner === false : node !== undefined && !isNoMemberYet && status?.isLearner !== true,
+    )
+    .map(({ member, verdict }): Voter => ({ name: member.name, health: votes(verdict) ? 'healthy' : 'unknown' }))
+  const leftOut = recorded.filter((name) => !judged.some(({ member }) => member.name === name))
+  const voters = [...shown, ...leftOut.map((name): Voter => ({ name, health: 'unknown' }))]
+  return {
+    voters: voters.length,
+    healthy: voters.filter(({ health }) => health === 'healthy').length,
+    needed: quorumOf(voters.length),
+    survives: failuresSurvived(voters),
+  }
+}
+
+function operationStatus({ cluster, seen, operation: local, progress, runBy }: StatusReading): OperationStatus | null {
+  const operation = unfinishedOperation(seen, local)
+  if (operation === undefined) return null
+  const { name, finish, since, controller } = operation
+  const holders = reachedHosts(seen).filter(([, on]) => on.operation !== undefined)
+  const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
+  const isTooLate = formsNewCluster(name) && !isUntouched(cluster, restorationOf(operation), seen)
+  return {
+    name,
+    finish,
+    abort: isTooLate ? null : (abortLine(operation) ?? null),
+    since,
+    controller,
+    seenOn,
+    stands: progress ?? null,
+    ...(runBy !== undefined && { runBy }),
+  }
+}
+
+function driftStatus({ drift }: StatusReading): DriftStatus {
+  if (drift.kind === 'not-seen') return { notSeen: drift.why, changes: [], refused: [] }
+  const changes = drift.changes.map(({ takesDown, host, what, why }) => {
+    return { host, what, why, restarts: takesDown !== undefined }
+  })
+  const refused = drift.refused.map(({ host, message, next }) => ({ host: host ?? null, message, next }))
+  return { notSeen: null, changes, refused }
+}
+
+function highest(values: (bigint | undefined)[]): bigint | undefined {
+  const known = values.filter((value) => value !== undefined)
+  return known.toSorted((a, b) => (a < b ? 1 : -1))[0]
+}
+
+function numberOrNull(value: bigint | undefined): number | null {
+  return value === undefined ? null : Number(value)
+}
+
+/** Returns 1 if something is broken, and 4 if there is only drift, an unfinished operation, an expiring certificate, a full disk or a problem with backups. */
+function exitCodeFor(status: Omit<ClusterStatus, 'exitCode'>): ClusterStatus['exitCode'] {
+  const { members, alarms, quorum, brokenLinks, drift, certificatesDue, backups, operation } = status
+  const broken =
+    quorum.survives < 0 ||
+    members.some(({ health, hostReached, inInventory }) => health !== 'healthy' || (inInventory && !hostReached)) ||
+    brokenLinks.length > 0 ||
+    status.warnings.some(({ isError }) => isError === true) ||
+    (status.integrity?.verdict ?? 'equal') !== 'equal' ||
+    (alarms?.length ?? 0) > 0
+  if (broken) return 1
+  if (status.deliveries?.some(({ due, differs }) => due || differs !== null) === true) return 4
+  if (status.clientCertificates?.some(({ due }) => due) === true) return 4
+  if (status.warnings.some(({ needsAttention }) => needsAttention === true)) return 4
+  const differs = drift.changes.length > 0 || drift.refused.length > 0
+  const isOld = backups?.backupDue === true || backups?.copyDue === true || backups?.testDue === true
+  return differs || isOld || certificatesDue.length > 0 || operation !== null ? 4 : 0
+}
+
+function database({ status, metrics, host }: MemberReading): MemberStatus['db'] {
+  if (status === undefined) return null
+  return {
+    sizeBytes: status.dbSizeBytes,
+    inUseBytes: status.dbSizeInUseBytes ?? metrics?.dbSizeInUseBytes ?? null,
+    quotaBytes: status.quotaBytes ?? metrics?.quotaBytes ?? runningQuota(host?.process?.environment),
+  }
+}
+
+function raft({ status, metrics }: MemberReading, leaderIndex: bigint | undefined): MemberStatus['raft'] {
+  if (status === undefined) return null
+  const applied = status.raftAppliedIndex ?? metrics?.proposalsApplied
+  // Members are not read at the same instant, so a follower may seem to be ahead of its leader.
+  const behind = applied === undefined || leaderIndex === undefined ? undefined : Number(leaderIndex - applied)
+  return {
+    term: Number(status.raftTerm),
+    index: Number(status.raftIndex),
+    appliedIndex: applied === undefined ? null : Number(applied),
+    lag: behind === undefined ? null : Math.max(0, behind),
+  }
+}
+
+/** Returns the raft index of the leader with the newest term. An isolated old leader may still report an older term. */
+function leaderIndex(members: readonly MemberReading[]): bigint | undefined {
+  const leaders = members.flatMap(({ status }) =>
+    status !== undefined && status.leader === status.memberId ? [status] : [],
+  )
+  return leaders.toSorted((a, b) => Number(b.raftTerm - a.raftTerm))[0]?.raftIndex
+}
+
+function upSeconds({ host, metrics }: MemberReading, now: Date): number | null {
+  if (host?.process !== undefined) return Math.max(0, Math.round(host.process.upS))
+  if (host !== undefined || metrics?.startedAtMs === undefined) return null
+  return Math.max(0, Math.round((now.getTime() - metrics.startedAtMs) / 1000))
+}
+
+function runningQuota(environment: Readonly<Record<string, string>> | undefined): number | null {
+  const quota = environment && quotaOf(environment['ETCD_QUOTA_BACKEND_BYTES'])
+  return quota === undefined || quota === Infinity ? null : quota
+}

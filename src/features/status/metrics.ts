@@ -1,0 +1,28 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { withSession } from '../../session/session.ts'
+import type { ClusterAnswer } from './text/clusters-text.ts'
+import { cleanLine } from '../../ui/text.ts'
+import { statusOf } from './evaluate.ts'
+import { metricsText } from './metrics-text.ts'
+import { deliveriesOf } from './read-deliveries.ts'
+import { readStatus } from './read.ts'
+
+/** Succeeds also for a broken cluster. Otherwise `… > new && mv new etcd.prom` would drop exactly the metrics that matter. */
+export function statusMetrics(options: CommonOptions): Promise<ExitCode> {
+  const silentUnlessChanging = options.verbose !== true
+  return withSession({ command: 'status', stdout: 'answer', silentUnlessChanging }, options, async (session) => {
+    const reading = await readStatus(session, () => deliveriesOf({ ...session, options, command: 'status' }))
+    session.answer(metricsText([statusOf(reading)]))
+    return exitCode.done
+  })
+}
+
+/** A cluster that cannot be read does not hold back the metrics of the others. */
+export function printMetricsOfSeveral(answers: readonly ClusterAnswer[]): ExitCode {
+  for (const answer of answers)
+    if ('error' in answer) process.stderr.write(`${cleanLine(`${answer.inventory}: ${answer.error.message}`)}\n`)
+  const read = answers.flatMap((answer) => ('status' in answer ? [answer.status] : []))
+  process.stdout.write(metricsText(read))
+  return read.length === 0 ? exitCode.failed : exitCode.done
+}

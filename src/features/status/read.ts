@@ -1,0 +1,202 @@
+import { readOperation } from '../../engine/operation.ts'
+import { starterText } from '../../etcd/found/member.ts'
+import { layoutOf } from '../../etcd/layout.ts'
+import { clientUrls } from '../../etcd/urls.ts'
+import { openPki } from '../../pki/open.ts'
+import type { EndedMember } from '../../pki/state.ts'
+import { askCluster, memberToAsk, type AskedSeen } from '../../observe/ask-cluster.ts'
+import { seeDrift, standingOf, type DriftSeen, type OperationProgress } from './drift.ts'
+import { activeAlarms } from '../../observe/active-alarms.ts'
+import { EndedMemberWarning, endedMembersOf, endedWarning, returnedNodes } from '../../preflight/ended-members.ts'
+import { adminName } from '../../desired/certificate-requests.ts'
+import { checkRevoked } from '../../preflight/certificate-validity.ts'
+import { lostQuorumProblems } from '../../preflight/lost-host.ts'
+import { memberRemarks } from '../../preflight/remarks.ts'
+import { seeHosts, type SeeContext } from '../../observe/hosts.ts'
+import { hasEndedElsewhere, recordPath, unfinishedOperation } from '../../preflight/operation/unfinished.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { upgradeProbe } from '../../observe/probe/upgrade.ts'
+import { seeMembers } from '../adoption/found/see-members.ts'
+import { EtcdProvider } from '../../session/etcd-provider.ts'
+import { seeWires } from '../../observe/network/tls-endpoints.ts'
+import { readRejectedSources } from '../../observe/network/rejected-sources.ts'
+import { clientCertificates } from './client-certificates.ts'
+import { readSlowDisks } from './slow-disks.ts'
+import { historyWarnings } from './history.ts'
+import { urlsToAsk } from './member-reading.ts'
+import { recordedVoters } from './recorded-voters.ts'
+import { liveRun } from '../../session/live-run.ts'
+import type { StatusReading } from './reading.ts'
+import type { KnownOperation } from '../../session/operation/recorded.ts'
+import { knownOperation } from '../../session/operation/registry.ts'
+import { backupsOn, readBackupHosts } from '../backups/stored/read-backups.ts'
+import { seeEnded } from '../../session/forget-ended.ts'
+import type { RevealSecret, NodeName } from '../../inventory/model.ts'
+import { isHealthy } from '../../observe/members.ts'
+
+/**
+ * Reads the hosts and the ports of all members in parallel, then asks one healthy member for cluster-wide data. It changes nothing. With
+ * `reveal`, it also connects to the hosts of members of removed clusters, which may no longer be in the inventory.
+ */
+export async function readStatus(
+  session: SeeContext & { reveal?: RevealSecret },
+  readDeliveries?: () => Promise<StatusReading['deliveries']>,
+): Promise<StatusReading> {
+  const { emit, signal, reveal } = session
+  const { default: playbook } = await import('../../../playbooks/up.ts')
+  const pki = await openPki(session.cluster.pki.dir, session.cluster.name).catch(() => undefined)
+  const ended = endedMembersOf(session.cluster, pki)
+  const [{ cluster, seen: first }, wire, operation, deliveries] = await Promise.all([
+    seeMembers(session),
+    seeWires(session, pki?.leaf(adminName, 'client')),
+    readOperation(recordPath(session.cluster)),
+    readDeliveries?.(),
+  ])
+  // Returned hosts may have a leader of their own, beside which the present members would look outdated. They count as ended members.
+  const returned = returnedNodes(session.cluster, first, pki)
+  const nodes = session.cluster.nodes.filter((node) => !returned.includes(node))
+  if (returned.length > 0 && nodes.length > 0) {
+    const connections = new Map([...session.connections].filter(([host]) => nodes.some(({ name }) => name === host)))
+    return readStatus({ ...session, connections, cluster: { ...session.cluster, nodes } }, async () => deliveries)
+  }
+  const context = { ...session, cluster }
+  // Check as part of the unfinished operation. Otherwise its refusal of other commands would count as drift.
+  const unfinished = unfinishedOperation(first, operation)
+  const own = unfinished === undefined ? {} : { operation: unfinished.name }
+  const known = unfinished === undefined ? undefined : await knownOperation(unfinished)
+  // The stage of an upgrade depends on data that only the upgrade probe reads.
+  const seen = known?.running.upgrades === true ? await seeHosts(context, [upgradeProbe]) : first
+  const options = { cluster, emit, signal, may: 'form' as const, recorded: operation, ...own, ...known?.running }
+  const provider = new EtcdProvider(options)
+  if (pki !== undefined) await provider.open()
+  const progress = known === undefined ? undefined : await progressIn(provider, known, seen)
+  const [asked, journals, rejected, backupHosts, endedStates, drift, live] = await Promise.all([
+    ask(context, seen, ended),
+    readJournals(context, seen),
+    readRejectedSources(context, seen, wire),
+    cluster.backup && readBackupHosts(context),
+    // In parallel with `ask`, because both may wait for the same unreachable hosts.
+    reveal === undefined ? undefined : seeEnded({ cluster, signal, reveal }, ended),
+    notConverted(seen) ??
+      seeDrift({ provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target }, seen),
+    unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
+  ])
+  // An operation may have changed the members without a record in `pki/`.
+  const voters = unfinished === undefined ? recordedVoters(cluster, pki?.formed?.members, seen) : undefined
+  const warnings = [
+    ...provider.check(seen),
+    ...memberRemarks(cluster, seen),
+    ...lostQuorumProblems(cluster, seen, voters),
+  ]
+    .filter(({ warning, error }) => warning === true && !(error instanceof EndedMemberWarning))
+    .concat(checkRevoked(cluster, pki))
+    .map(({ error }) => error)
+  const ofEnded = ended.flatMap((member) => {
+    const state = endedStates?.get(member)
+    // A member of another cluster may now use the address.
+    const serves = clientUrls(cluster, member).some(
+      (url) => asked?.others.get(url)?.status?.clusterId === member.clusterId,
+    )
+    if (!serves && state === 'stopped') return []
+    const does = serves ? 'still serves clients' : state === 'runs' ? 'still runs' : 'may still run'
+    const { host, message, next } = endedWarning(cluster, member, does)
+    return { host, message, next, ...(member.gone === true && does !== 'may still run' && { isError: true as const }) }
+  })
+  const local = hasEndedElsewhere(seen, operation) ? undefined : operation
+  const allWarnings = [...warnings.map(({ host, message, next }) => ({ host, message, next })), ...ofEnded]
+  return {
+    cluster,
+    seen,
+    wire,
+    asked,
+    drift,
+    journals,
+    rejected,
+    backups: backupHosts && backupsOn(backupHosts),
+    backupHosts,
+    deliveries,
+    clientCertificates: clientCertificates(cluster, pki, new Date()),
+    operation: local,
+    runBy: live?.holder,
+    recordedVoters: voters,
+    progress: progress?.text,
+    warnings: [
+      ...allWarnings,
+      ...(await readSlowDisks(context, wire)),
+      ...(await historyWarnings(context, { seen, wire })),
+    ],
+    now: new Date(),
+  }
+}
+
+/** `up` changes no member that another tool has set up. */
+function notConverted(seen: ObservedState): DriftSeen | undefined {
+  const found = reachedHosts(seen).flatMap(([name, on]) =>
+    on.found === undefined ? [] : [`${name} runs ${starterText(on.found.starter)}`],
+  )
+  if (found.length === 0) return undefined
+  return { kind: 'not-seen', why: `${found.join(', ')}; to convert the members: etcd-deploy adopt --convert` }
+}
+
+/** Returns undefined if the desired state cannot be computed. The drift then contains the reason. */
+async function progressIn(
+  provider: EtcdProvider,
+  known: KnownOperation,
+  seen: ObservedState,
+): Promise<OperationProgress | undefined> {
+  const want = await provider.prepare(seen, { purpose: 'plan' }).catch(() => undefined)
+  return want === undefined ? undefined : standingOf(known, want, seen)
+}
+
+async function ask(
+  { cluster, connections, signal }: SeeContext,
+  seen: ObservedState,
+  ended: readonly EndedMember[],
+): Promise<AskedSeen | undefined> {
+  const node = memberToAsk(cluster, seen)
+  const connection = node === undefined ? undefined : connections.get(node.name)
+  if (node === undefined || connection?.kind !== 'connected') return undefined
+  try {
+    const ofEnded = ended.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
+    const others = [...urlsToAsk(cluster, seen), ...ofEnded]
+    const asked = await askCluster(cluster, { node, host: connection.host, others }, signal)
+    const listed = activeAlarms(seen)
+    // The alarm list needs quorum. Without it, use the alarms in the status of each member.
+    return asked.alarms === undefined && listed.length > 0 ? { ...asked, alarms: listed } : asked
+  } catch (error) {
+    if (signal.aborted) throw error
+    return undefined
+  }
+}
+
+/** The last journal lines of each member that is not healthy, from which `diagnose` finds the cause. */
+export async function readJournals(
+  { cluster, connections, signal }: Pick<SeeContext, 'cluster' | 'connections' | 'signal'>,
+  seen: ObservedState,
+): Promise<ReadonlyMap<NodeName, string>> {
+  const unhealthy = reachedHosts(seen).filter(([, on]) => on.unit.loaded && !isHealthy(on))
+  const read = unhealthy.map(async ([name]): Promise<[NodeName, string][]> => {
+    const connection = connections.get(name)
+    if (connection?.kind !== 'connected') return []
+    const script = { text: lastLines, args: [cluster.service.name] }
+    const result = await connection.host
+      .run([script], { what: 'read the journal', signal, timeoutMs: 5000 })
+      .catch(() => undefined)
+    return [[name, lastStarts(result?.blocks[0]?.stdout ?? '')]]
+  })
+  return new Map((await Promise.all(read)).flat())
+}
+
+/** Keeps the lines since the last start, and those of the start before if it failed. Older lines may name a cause that is gone. */
+export function lastStarts(journal: string): string {
+  const starts = journal.split(/^(?=Starting .*etcd member )/m)
+  const [before = '', last = ''] = starts.slice(-2)
+  if (starts.length === 1) return journal
+  return /^\S+: Failed with result/m.test(before) ? before + last : last
+}
+
+/** The stack trace after a panic is long, and the cause is above it. With --since, journalctl -n would print the oldest lines. */
+const lastLines = `
+journalctl -u "$1" --since=-10min --no-pager -o cat 2>/dev/null | tail -n 400 | grep -vE '^[[:space:]]|"level":"info"' | cut -c1-1000 || :
+systemctl show "$1.service" -p Result 2>/dev/null || :
+`

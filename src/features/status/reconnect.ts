@@ -1,0 +1,87 @@
+import { DeployError } from '../../base/errors.ts'
+import type { Connection } from '../../host/host.ts'
+import type { NodeName } from '../../inventory/model.ts'
+
+/** Keeps a connection to each host. Lost connections are opened again in the background. */
+export interface KeptConnections {
+  /** Returns the current connections, without waiting for pending ones. */
+  now(): ReadonlyMap<NodeName, Connection>
+  /** Reports the result of reading a host. `error` is undefined after a success. */
+  report(name: NodeName, error: Error | undefined): void
+}
+
+export interface Keeping {
+  connections: Map<NodeName, Connection>
+  /** May be called often, also if the login always fails. */
+  reconnect(name: NodeName): Promise<Connection>
+  signal: AbortSignal
+}
+
+/** The delays for hosts that were read at least once, and for all others. */
+const delaysMs = { known: { first: 1000, longest: 15_000 }, unknown: { first: 10_000, longest: 300_000 } }
+
+export function keepConnections({ connections, reconnect, signal }: Keeping): KeptConnections {
+  const read = new Set<NodeName>()
+  /** Connected hosts on which all commands fail, for example because of sudo. They are read less and less often. */
+  const failing = new Map<NodeName, Connection>()
+  const failingMs = new Map<NodeName, number>()
+
+  async function retryLater(name: NodeName, delayMs: number): Promise<void> {
+    const { first, longest } = delaysMs[read.has(name) ? 'known' : 'unknown']
+    const waitMs = Math.min(longest, Math.max(first, delayMs))
+    if (!(await pause(waitMs, signal))) return
+    const connection = await reconnect(name).catch((error: unknown): Connection => ({
+      kind: 'unreachable',
+      error: error as Error,
+    }))
+    if (!signal.aborted) take(name, connection, 2 * waitMs)
+    else if (connection.kind === 'connected') connection.host.close()
+  }
+
+  function take(name: NodeName, connection: Connection, delayMs: number): void {
+    connections.set(name, connection)
+    failing.delete(name)
+    failingMs.delete(name)
+    if (connection.kind === 'unreachable') return void retryLater(name, delayMs)
+    void connection.host.ended?.then(() => {
+      if (connections.get(name) !== connection || signal.aborted) return
+      const message = `the connection to ${connection.host.target} has ended`
+      const error = new DeployError({ host: name, message, next: 'reconnecting automatically' })
+      take(name, { kind: 'unreachable', error }, 0)
+    })
+  }
+
+  async function pauseReading(name: NodeName, error: Error): Promise<void> {
+    const { first, longest } = delaysMs.unknown
+    const waitMs = Math.min(longest, failingMs.get(name) ?? first)
+    const paused: Connection = { kind: 'unreachable', error }
+    failing.set(name, paused)
+    failingMs.set(name, 2 * waitMs)
+    if ((await pause(waitMs, signal)) && failing.get(name) === paused) failing.delete(name)
+  }
+
+  for (const [name, connection] of connections) take(name, connection, 0)
+  return {
+    now: () => new Map([...connections].map(([name, connection]) => [name, failing.get(name) ?? connection])),
+    report(name, error) {
+      if (error === undefined) read.add(name)
+      else if (!read.has(name) && !failing.has(name) && connections.get(name)?.kind === 'connected')
+        void pauseReading(name, error)
+    },
+  }
+}
+
+/** Returns false if the signal was aborted. */
+function pause(ms: number, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve) => {
+    const abort = (): void => end(false)
+    const timer = setTimeout(() => end(true), ms)
+    function end(isOver: boolean): void {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', abort)
+      resolve(isOver)
+    }
+    signal.addEventListener('abort', abort)
+    if (signal.aborted) abort()
+  })
+}

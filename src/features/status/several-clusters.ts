@@ -1,0 +1,101 @@
+import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
+import type { Emit } from '../../engine/events.ts'
+import { attempts } from '../../host/attempts.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { loadInventory } from '../../inventory/load.ts'
+import type { ClusterStatus } from './model.ts'
+import { deepened } from './deep.ts'
+import { readStatus } from './read.ts'
+import { deliveriesOf } from './read-deliveries.ts'
+import { statusOf } from './evaluate.ts'
+import { createAsk } from '../../ui/ask.ts'
+import { clustersText, type ClusterAnswer } from './text/clusters-text.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { errorJson } from '../../ui/errors.ts'
+import type { ErrorLine } from '../../ui/json.ts'
+import { openRenderer } from '../../ui/renderer.ts'
+import { closeAll, connectToAll, type Connecting } from '../../session/connect.ts'
+import { onInterrupt } from '../../session/interrupt.ts'
+import { givenFlags, type CommonOptions } from '../../session/options.ts'
+import { secretReader } from '../../session/secrets.ts'
+import { wordFailure } from '../../session/print-error.ts'
+
+/** More parallel logins would only slow each other down, because they use the CPU of the controller. */
+const clustersAtOnce = 8
+
+/** Prints one line for each cluster, also if some cannot be read. It returns the exit code and never throws. */
+export async function statusOfSeveral(
+  files: readonly string[],
+  options: CommonOptions & { metrics?: true },
+): Promise<ExitCode> {
+  const interruption = new AbortController()
+  const stopListening = onInterrupt(interruption)
+  const { signal } = interruption
+  const { stdout } = process
+  const renderer = await openRenderer('plain', options.verbose)
+  const ask = createAsk({ given: givenFlags(options), signal, aside: (question) => question() })
+  const connecting = { command: 'status', options, ask, reveal: secretReader(ask), signal, attempts: attempts() }
+  const answers: ClusterAnswer[] = []
+  const waiting = files.entries()
+  const work = async (): Promise<void> => {
+    for (const [index, file] of waiting)
+      answers[index] = await statusIn(file, connecting, renderer.emit).then(
+        (status): ClusterAnswer => ({ inventory: file, status }),
+        (error: unknown): ClusterAnswer => ({ inventory: file, error: errorJson(error) }),
+      )
+  }
+  await Promise.all(Array.from({ length: clustersAtOnce }, work))
+  stopListening()
+  if (signal.aborted) {
+    await wordFailure(signal.reason)
+    return exitCode.interrupted
+  }
+  if (options.metrics === true) return (await import('./metrics.ts')).printMetricsOfSeveral(answers)
+  if (options.json === true) stdout.write(answers.map(jsonOf).join(''))
+  else {
+    const colors = await colorsOf('stdout')
+    stdout.write(`${clustersText(answers, { colors, columns: stdout.columns ?? 100 })}\n`)
+  }
+  const codes = answers.map((answer) => ('status' in answer ? answer.status.exitCode : exitCode.failed))
+  return codes.includes(exitCode.failed) ? exitCode.failed : codes.includes(exitCode.differs) ? exitCode.differs : 0
+}
+
+async function statusIn(file: string, connecting: Omit<Connecting, 'emit'>, emitAll: Emit): Promise<ClusterStatus> {
+  const { signal } = connecting
+  signal.throwIfAborted()
+  const cluster = await loadInventory(file)
+  const emit = ofCluster(cluster, emitAll)
+  const connections = await connectToAll(cluster, undefined, { ...connecting, emit })
+  try {
+    const context = { cluster, connections, emit, signal }
+    const reading = await readStatus(context, () => deliveriesOf({ ...connecting, ...context }))
+    return statusOf(await deepened(context, connecting.options, reading))
+  } finally {
+    closeAll(connections)
+  }
+}
+
+/** Adds the cluster to the host names, which may be the same in several clusters, and drops progress events. */
+function ofCluster({ name }: Cluster, emit: Emit): Emit {
+  return (event) => {
+    if (event.type !== 'warning' && event.type !== 'command') return
+    emit({ ...event, host: event.host === undefined ? name : `${name}/${event.host}` })
+  }
+}
+
+function jsonOf(answer: ClusterAnswer): string {
+  const { inventory } = answer
+  const line: ClusterStatus | ErrorLine =
+    'status' in answer
+      ? { ...answer.status, inventory }
+      : { v: 1, time: new Date().toISOString(), type: 'error', error: answer.error, inventory }
+  return `${JSON.stringify(line)}\n`
+}
+
+export function refuseSeveral({ inventory, watch }: CommonOptions & { watch?: string | true }): void {
+  if (inventory === undefined && watch === undefined) return
+  throw usageError(
+    watch === undefined ? 'inventories are given both as arguments and with -i' : '--watch can show only one cluster',
+    watch === undefined ? 'give all of them as arguments' : 'give one inventory, or remove --watch',
+  )
+}

@@ -1,0 +1,73 @@
+import type { ClusterStatus } from '../model.ts'
+import type { ErrorJson } from '../../../base/errors.ts'
+import type { Colors } from '../../../ui/colors.ts'
+import { headline } from './status-headline.ts'
+import type { Shown } from './status-table.ts'
+import { table, type Cell, type Column } from '../../../ui/table.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { bytesText, countText } from '../../../ui/units.ts'
+
+/** The result of `status` for one of several inventories. */
+export type ClusterAnswer = { inventory: string } & ({ status: ClusterStatus } | { error: ErrorJson })
+
+/** Shows several clusters in one table, and below it a line for each cluster that has a problem or could not be read. */
+export function clustersText(answers: readonly ClusterAnswer[], { colors, columns }: Shown): string {
+  const rows = answers.flatMap((answer) =>
+    'status' in answer ? [allColumns.map(({ cell }) => cell(answer.status, colors))] : [],
+  )
+  const wrong = answers.flatMap((answer) => wrongLine(answer, colors))
+  const count = countText(answers.length, 'cluster')
+  const summary =
+    wrong.length === 0 ? [`${colors.green('✔')} ${count}, no problems`] : [`${count}, ${wrong.length} with problems:`]
+  const overview = rows.length === 0 ? [] : [table(allColumns, rows, { colors, maxWidth: columns }), '']
+  return [...overview, ...summary, ...wrong].join('\n')
+}
+
+const none = '–'
+
+const allColumns: readonly (Column & { cell(status: ClusterStatus, colors: Colors): Cell })[] = [
+  { title: 'CLUSTER', cell: ({ cluster }, colors) => ({ text: cluster, style: colors.bold }) },
+  { title: 'HEALTHY', align: 'right', cell: healthyCell },
+  { title: 'SURVIVES', align: 'right', cell: ({ quorum }) => String(Math.max(0, quorum.survives)) },
+  { title: 'ETCD', cell: ({ members }) => [...new Set(members.flatMap(({ version }) => version ?? []))].join(', ') },
+  { title: 'DB', align: 'right', cell: ({ members }) => databaseText(members) },
+  { title: 'CERTS', align: 'right', cell: certificatesCell },
+  { title: 'DRIFT', cell: driftCell },
+]
+
+function healthyCell({ quorum: { healthy, voters, survives } }: ClusterStatus, colors: Colors): Cell {
+  const style = healthy === voters ? colors.green : survives < 0 ? colors.red : colors.yellow
+  return { text: `${healthy}/${voters}`, style }
+}
+
+/** Shows the largest database: all members hold the same data. */
+function databaseText(members: ClusterStatus['members']): string {
+  const sizes = members.flatMap(({ db }) => db?.sizeBytes ?? [])
+  return sizes.length === 0 ? none : bytesText(Math.max(...sizes))
+}
+
+function certificatesCell({ members, certificatesDue, deliveries = [] }: ClusterStatus, colors: Colors): Cell {
+  const days = [...members.flatMap(({ certificates }) => certificates), ...deliveries].flatMap(
+    ({ daysLeft }) => daysLeft ?? [],
+  )
+  if (days.length === 0) return none
+  return {
+    text: `${Math.min(...days)}d`,
+    style: certificatesDue.length > 0 || deliveries.some(({ due }) => due) ? colors.yellow : (plain) => plain,
+  }
+}
+
+function driftCell({ drift }: ClusterStatus, colors: Colors): Cell {
+  if (drift.notSeen !== null) return 'not seen'
+  if (drift.refused.length > 0) return { text: 'up refuses', style: colors.yellow }
+  const hosts = new Set(drift.changes.map(({ host }) => host)).size
+  return hosts === 0 ? none : { text: countText(hosts, 'host'), style: colors.yellow }
+}
+
+function wrongLine(answer: ClusterAnswer, colors: Colors): string[] {
+  const { inventory } = answer
+  const more = colors.dim(cleanLine(`(etcd-deploy status ${inventory})`))
+  if ('error' in answer)
+    return [`${colors.red('✖')} ${cleanLine(inventory)}: ${cleanLine(answer.error.message)} ${more}`]
+  return answer.status.exitCode === 0 ? [] : [`${headline(answer.status, colors)} ${more}`]
+}

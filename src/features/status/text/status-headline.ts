@@ -1,0 +1,69 @@
+import type { ClusterStatus } from '../model.ts'
+import type { Colors } from '../../../ui/colors.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { countText } from '../../../ui/units.ts'
+
+/** Describes the cluster in one line: healthy members, problems, and how many more failures it survives. */
+export function headline(status: ClusterStatus, colors: Colors): string {
+  const { cluster, deployed, drift, quorum, members, exitCode, operation } = status
+  const mark = exitCode === 0 ? colors.green('✔') : exitCode === 1 ? colors.red('✖') : colors.yellow('±')
+  const name = colors.bold(cleanLine(cluster))
+  if (!deployed && members.every(({ health }) => health === 'stopped')) {
+    if (operation === null) return `${mark} ${name}: not deployed yet${drift.refused.length > 0 ? '' : next(status)}`
+    const state = operation.runBy === undefined ? 'unfinished' : 'in progress'
+    return `${mark} ${name}: no member runs, as ${cleanLine(operation.name)} is ${state}`
+  }
+  const { healthy, needed, voters, survives } = quorum
+  const unseen = members.filter(({ health }) => health === 'unreachable').length
+  // Members on unreachable hosts may still vote, unless a reachable member reports that it has lost quorum.
+  const isReportedLost = members.some(({ health }) => health === 'unhealthy' || health === 'starting')
+  if (survives < 0 && healthy + unseen >= needed && !isReportedLost)
+    return `${mark} ${name}: ${colors.red(`quorum is unknown: ${needed} of ${voters} needed, ${healthy} healthy, ${unseen} not reached`)}`
+  if (survives < 0)
+    return `${mark} ${name}: ${colors.red(`quorum is lost: ${needed} of ${voters} needed, ${healthy} healthy`)}`
+  const left = survives === 0 ? 'survives no further failure' : `survives ${countText(survives, 'more failure')}`
+  return `${mark} ${name}: ${who(status, colors)}; ${survives === 0 && voters > 1 ? colors.yellow(left) : left}`
+}
+
+/** After `down`, the hosts may still have backups. */
+function next({ backups }: ClusterStatus): string {
+  const restore =
+    'to restore the newest backup: etcd-deploy snapshot restore --latest; for an empty cluster: etcd-deploy up'
+  return `; ${(backups?.newest ?? null) === null ? 'run etcd-deploy up' : restore}`
+}
+
+function who(status: ClusterStatus, colors: Colors): string {
+  const { quorum, members, alarms } = status
+  const { healthy, voters } = quorum
+  const learners = members.filter(({ role }) => role === 'learner').length
+  const isAlarmed = (alarms?.length ?? 0) > 0 || members.some(({ health }) => health === 'alarm')
+  const all = isAlarmed ? 'all in quorum' : 'all healthy'
+  const counts = [
+    countText(voters, learners > 0 ? 'voter' : 'member'),
+    healthy === voters ? all : `${healthy} healthy`,
+    ...(learners === 0 ? [] : [countText(learners, 'learner')]),
+  ].join(', ')
+  const { verdict = 'equal', message = '' } = status.integrity ?? {}
+  const wrong = [...wrongBesides(status), ...(verdict === 'equal' ? [] : [message])]
+  return wrong.length === 0 ? counts : `${counts}, but ${colors.red(cleanLine(wrong.join(', ')))}`
+}
+
+/** Lists the problems that the count of healthy voters does not show. */
+function wrongBesides({ quorum, members, alarms: all, brokenLinks }: ClusterStatus): string[] {
+  const ofMembers = members.flatMap(({ alarms: own }) => own ?? [])
+  const alarms = [...new Set([...ofMembers, ...(all ?? [])].map(({ kind }) => kind))]
+  const alarmed = alarms.length === 0 ? [] : [`alarm ${alarms.join(', ')}`]
+  if (quorum.healthy < quorum.voters) return alarmed
+  const others = members.filter(({ health }) => health !== 'healthy' && health !== 'alarm')
+  const unread = members.filter(({ health, inInventory, hostReached }) => {
+    return health === 'healthy' && inInventory && !hostReached
+  })
+  return [
+    ...alarmed,
+    ...others.map(({ name, health }) => `${name} is ${health}`),
+    ...(unread.length === 0
+      ? []
+      : [`${countText(unread.length, 'host')} not reached (${unread.map(({ name }) => name).join(', ')})`]),
+    ...(brokenLinks.length === 0 ? [] : [`${countText(brokenLinks.length, 'peer link')} down`]),
+  ]
+}

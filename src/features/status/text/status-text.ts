@@ -1,0 +1,242 @@
+import type { ClusterStatus, MemberStatus } from '../model.ts'
+import type { Colors } from '../../../ui/colors.ts'
+import { hashesText } from './hashes-text.ts'
+import { headline } from './status-headline.ts'
+import { statusTable, type Shown } from './status-table.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { ageText, bytesText, countText } from '../../../ui/units.ts'
+
+/** Formats the status: a headline, a table, then a line for each problem. */
+export function statusText(status: ClusterStatus, shown: Shown): string {
+  const { colors } = shown
+  const blocks = [
+    [headline(status, colors), facts(status, colors), backupFacts(status, colors)],
+    [statusTable(status, shown)],
+    [...troubles(status, colors), ...operationLines(status, colors)],
+    integrityLines(status, colors),
+    driftLines(status, colors),
+    [
+      ...dueLines(status, colors),
+      ...deliveryLines(status, colors),
+      ...clientLines(status, colors),
+      ...oldBackups(status, colors),
+      ...warningLines(status, colors),
+    ],
+    notSeenLines(status, colors),
+  ]
+  return blocks
+    .map((lines) => lines.filter((line) => line !== '').join('\n'))
+    .filter((block) => block !== '')
+    .join('\n\n')
+}
+
+function facts({ members, raftTerm, revision, clusterId }: ClusterStatus, colors: Colors): string {
+  const versions = [...new Set(members.flatMap(({ version }) => version ?? []))]
+  const quotas = [...new Set(members.flatMap(({ db }) => db?.quotaBytes ?? []))]
+  const known = [
+    ...(versions.length === 0 ? [] : [`etcd ${versions.join(', ')}`]),
+    ...(raftTerm === null ? [] : [`raft term ${raftTerm}`]),
+    ...(revision === null ? [] : [`revision ${revision}`]),
+    ...(quotas.length === 0 ? [] : [`quota ${quotas.map((quota) => bytesText(quota)).join(', ')}`]),
+    ...(clusterId === null ? [] : [`cluster id ${clusterId}`]),
+  ]
+  return colors.dim(cleanLine(known.join(' · ')))
+}
+
+function backupFacts({ backups }: ClusterStatus, colors: Colors): string {
+  if (backups === null) return ''
+  const { newest, tested } = backups
+  const age = newest === null ? 'no backup of this cluster yet' : `newest backup ${ageText(newest.ageSeconds)} old`
+  const test = tested === null ? 'no restore tested yet' : `last restore test ${ageText(tested.ageSeconds)} ago`
+  return colors.dim(`${age} · ${test}`)
+}
+
+function troubles(status: ClusterStatus, colors: Colors): string[] {
+  const { members, alarms, raftTerm, deployed, brokenLinks } = status
+  if (!deployed && members.every(({ health }) => health === 'stopped')) return []
+  const alarmLines = (host: string | null, active: MemberStatus['alarms']): string[] =>
+    (active ?? []).flatMap(({ kind, message, next }) => [
+      line('✖', host, `alarm ${kind}: ${message}`, colors),
+      ...steps(next),
+    ])
+  const lines = members.flatMap((member) => {
+    const { name, health, next, raft } = member
+    const isBehind = raft !== null && raft.term !== raftTerm
+    return [
+      ...(member.trouble === null || health === 'alarm' ? [] : [trouble(member, colors), ...steps(next)]),
+      ...alarmLines(name, member.alarms),
+      ...(isBehind ? [line('!', name, `raft term ${raft.term}, the others are at ${raftTerm}`, colors)] : []),
+    ]
+  })
+  const ofNoMember = (alarms ?? []).filter(({ member }) => member === null)
+  const links = brokenLinks.map(({ from, to, otherWay }) => {
+    const other =
+      otherWay === true
+        ? `; ${to} reaches ${from}: the link is one-way, which /health does not show`
+        : otherWay === false
+          ? `, and ${to} does not reach ${from}`
+          : ''
+    return line('✖', from, `does not reach the peer port of ${to}${other}`, colors)
+  })
+  return [...alarmLines(null, ofNoMember), ...lines, ...links]
+}
+
+function integrityLines({ integrity }: ClusterStatus, colors: Colors): string[] {
+  if (integrity === undefined) return []
+  const { verdict, message, revision, next } = integrity
+  if (verdict === 'equal') return [`${colors.green('✔')} ${message} at revision ${revision}`]
+  const hashes = `hashes at revision ${revision}: ${hashesText(integrity)}`
+  return [line('✖', null, message, colors), `    ${colors.dim(cleanLine(hashes))}`, ...steps(next)]
+}
+
+function steps(next: readonly string[]): string[] {
+  return next.map((step, index) => `    ${index + 1}. ${cleanLine(step)}`)
+}
+
+function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): string {
+  if (health === 'healthy') return line('!', name, why ?? '', colors)
+  return line('✖', name, `${health}: ${why ?? ''}`, colors)
+}
+
+function operationLines({ operation }: ClusterStatus, colors: Colors): string[] {
+  if (operation === null) return []
+  const { name, finish, abort, since, controller, seenOn, stands, runBy } = operation
+  const begun = [since && `since ${since}`, controller && `by ${controller}`, `seen on ${seenOn.join(', ')}`]
+  const kind = runBy === undefined ? 'unfinished operation' : 'operation in progress'
+  const about = [
+    line('!', null, `${kind}: ${name} (${begun.filter((part) => part !== '').join(', ')})`, colors),
+    ...(stands === null ? [] : [`    ${cleanLine(stands)}`]),
+  ]
+  if (runBy !== undefined) return [...about, `    wait until this run has ended: ${cleanLine(runBy)}`]
+  return [
+    ...about,
+    ...(finish === '' ? [] : [`    finish it: ${cleanLine(finish)}`]),
+    ...(abort === null ? [] : [`    or cancel it, if that is still possible: ${cleanLine(abort)}`]),
+  ]
+}
+
+function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Colors): string[] {
+  const { refused } = drift
+  // Then the operation forms the cluster, and `up` refuses.
+  const changes = !deployed && operation !== null ? [] : drift.changes
+  const hosts = countText(new Set(changes.map(({ host }) => host)).size, 'host')
+  const more = deployed ? '' : ', because nothing is deployed yet'
+  const drifted = `drift: up would change ${hosts}${more} (etcd-deploy plan shows how)`
+  // Show the same change of several hosts only once.
+  const alike = Map.groupBy(changes, ({ what, why, restarts }) => JSON.stringify([what, why, restarts]))
+  return [
+    ...refused.flatMap(({ host, message, next }) => [
+      line('±', host, `${message} (up refuses)`, colors),
+      ...next.map((step) => `    ${cleanLine(step)}`),
+    ]),
+    ...(changes.length === 0 ? [] : [line('±', null, drifted, colors)]),
+    ...(deployed ? [...alike.values()] : []).flatMap((same) => {
+      const [first] = same
+      if (first === undefined) return []
+      const restart = first.restarts ? colors.yellow(' (a restart)') : ''
+      const names = colors.bold(cleanLine(same.map(({ host }) => host).join(', ')))
+      return [`    ${names}: ${cleanLine(first.what)}${restart}: ${colors.dim(cleanLine(first.why, 300))}`]
+    }),
+  ]
+}
+
+function dueLines({ certificatesDue }: ClusterStatus, colors: Colors): string[] {
+  return certificatesDue.map(({ host, use, notAfter, daysLeft }) => {
+    const when = daysLeft < 0 ? colors.red('has expired') : `expires in ${countText(daysLeft, 'day')}`
+    const whose = use === 'CA' || use === 'admin' ? null : host
+    const subject = use === 'CA' ? 'the CA' : `${whose === null ? 'the ' : 'its '}${use} certificate`
+    const next = use === 'CA' ? 'etcd-deploy rotate-certs --ca' : 'etcd-deploy rotate-certs'
+    return `${line('!', whose, subject, colors)} ${when} (${notAfter.slice(0, 10)}): ${next}`
+  })
+}
+
+function clientLines({ clientCertificates = [] }: ClusterStatus, colors: Colors): string[] {
+  return clientCertificates
+    .filter(({ due }) => due)
+    .flatMap(({ client, notAfter, daysLeft, next }) => {
+      const when = daysLeft < 0 ? 'has expired' : `expires in ${countText(daysLeft, 'day')}`
+      return [
+        line('!', null, `the client certificate of ${client} ${when} (${notAfter.slice(0, 10)})`, colors),
+        `    write the next one, and copy it to the client: ${next}`,
+        `    if the client is gone: etcd-deploy certs revoke ${client}`,
+      ]
+    })
+}
+
+function deliveryLines({ deliveries = [], operation }: ClusterStatus, colors: Colors): string[] {
+  return deliveries.flatMap(({ client, host, notSeen, notAfter, daysLeft, due, differs }) => {
+    const subject = `the client certificate of ${client}`
+    if (notSeen !== null) return [line('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
+    const when = (daysLeft ?? 0) < 0 ? 'has expired' : `expires in ${countText(daysLeft ?? 0, 'day')}`
+    const expiry = `${subject} ${when} (${notAfter?.slice(0, 10)}): etcd-deploy rotate-certs --if-expiring 30d`
+    const deliver = operation === null ? ['    to deliver it: etcd-deploy up'] : []
+    return [
+      ...(due ? [line('!', host, expiry, colors)] : []),
+      ...(differs === null ? [] : [line('±', host, `${subject}: ${differs}`, colors), ...deliver]),
+    ]
+  })
+}
+
+function oldBackups({ backups }: ClusterStatus, colors: Colors): string[] {
+  if (backups === null) return []
+  const { everySeconds, testSeconds, backupDue, copyDue, testDue } = backups
+  const late = (what: string, seconds: number | null): string =>
+    line(
+      '!',
+      null,
+      `the last ${what} is missing or too old: the hosts should make one every ${ageText(seconds ?? 0)}`,
+      colors,
+    )
+  return [
+    ...(backupDue
+      ? [late('backup', everySeconds), '    to save one, and see why it fails: etcd-deploy backup now']
+      : []),
+    // Without a new backup, there is nothing to copy.
+    ...(copyDue && !backupDue
+      ? [late('copy of a backup', everySeconds), '    to copy them, and see why it fails: etcd-deploy backup now']
+      : []),
+    ...(testDue ? [late('restore test', testSeconds), '    to test one now: etcd-deploy snapshot test --latest'] : []),
+  ]
+}
+
+function warningLines({ warnings }: ClusterStatus, colors: Colors): string[] {
+  return warnings.flatMap(({ host, message, next, isError }) => [
+    line(isError === true ? '✖' : '!', host, message, colors),
+    ...next.map((step) => `    ${cleanLine(step)}`),
+  ])
+}
+
+/** Lists the values that could not be read, with one line for each reason. */
+function notSeenLines({ members, drift }: ClusterStatus, colors: Colors): string[] {
+  const running = members.filter(({ health }) => health === 'healthy' || health === 'alarm' || health === 'unhealthy')
+  const reasons = [
+    ...running.flatMap(({ name, links, linksNotSeen }) =>
+      links === null && linksNotSeen !== null ? [{ what: 'peer links', why: linksNotSeen, name }] : [],
+    ),
+    ...running.flatMap(({ name, certificates }) =>
+      certificates.flatMap(({ use, seen, notServed, daysLeft }) =>
+        seen === 'served'
+          ? []
+          : [
+              {
+                what: `served ${use} certificate`,
+                why: `${notServed ?? ''}${daysLeft === null ? '' : `; on disk: ${countText(daysLeft, 'day')} left`}`,
+                name,
+              },
+            ],
+      ),
+    ),
+    ...(drift.notSeen === null ? [] : [{ what: 'drift', why: drift.notSeen, name: undefined }]),
+  ]
+  const alike = Map.groupBy(reasons, ({ what, why }) => `${what} not seen: ${why}`)
+  return [...alike].map(([text, same]) => {
+    const names = same.flatMap(({ name }) => name ?? [])
+    return colors.dim(`${names.length === 0 ? '' : `${cleanLine(names.join(', '))}: `}${cleanLine(text)}`)
+  })
+}
+
+const marks = { '✖': 'red', '!': 'yellow', '±': 'yellow' } as const
+
+function line(mark: keyof typeof marks, host: string | null, text: string, colors: Colors): string {
+  return `${colors[marks[mark]](mark)} ${host === null ? '' : `${colors.bold(cleanLine(host))}: `}${cleanLine(text)}`
+}

@@ -1,0 +1,71 @@
+import { refusalOn, type Problem } from '../../engine/problem.ts'
+import { hostOf } from '../../engine/observe.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import type { SeeContext } from '../../observe/hosts.ts'
+import { reached, type ObservedState } from '../../observe/state.ts'
+import type { Script } from '../../host/host.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { minorSeries } from '../../etcd/versions.ts'
+import { isHealthy } from '../../observe/members.ts'
+import type { UpgradePath } from '../../desired/upgrade-path.ts'
+import { askCluster, memberToAsk } from '../../observe/ask-cluster.ts'
+import { activeAlarms } from '../../observe/active-alarms.ts'
+import type { Session } from '../../session/session.ts'
+
+/** Refuses an upgrade from 3.4 to 3.5 with authentication, because etcd supports no rolling upgrade between them in this case. */
+export async function checkAuth(
+  context: SeeContext,
+  { from, to }: UpgradePath,
+  seen: ObservedState,
+): Promise<Problem[]> {
+  const { cluster } = context
+  if (minorSeries(from) !== '3.4' || minorSeries(to) !== '3.5') return []
+  const node = cluster.nodes.find(({ name }) => isHealthy(reached(seen, name)))
+  if (node === undefined) return []
+  const script = { text: asNobody, args: memberAccess(cluster, node) }
+  const output = await outputOf(context, node.name, script, 'check whether authentication is enabled')
+  if (output === 'allowed\n') return []
+  if (output !== 'refused\n')
+    return refusalOn(node.name, {
+      message: `it is unknown whether authentication is enabled, with which etcd cannot be upgraded from ${from} to ${to}`,
+      tried: 'read a key',
+      answered: output,
+      next: 'check the member with etcd-deploy status, then run the same command again',
+    })
+  return refusalOn(node.name, {
+    message: `etcd cannot be upgraded from ${from} to ${to} with authentication enabled`,
+    tried: 'read as an unknown user',
+    next: [
+      'disable it for the time of the upgrade, as the etcd user root: etcdctl auth disable',
+      'then run this command again, and afterwards: etcdctl auth enable',
+    ],
+  })
+}
+
+const asNobody = shellFile(import.meta.url, './check-auth.sh')
+
+/** Refuses an upgrade during an alarm, because the cluster would reject writes also afterwards. */
+export async function checkAlarms({ cluster, connections, signal }: Session, seen: ObservedState): Promise<Problem[]> {
+  const node = memberToAsk(cluster, seen)
+  if (node === undefined) return []
+  const asked = { node, host: hostOf(connections, node.name), others: [] }
+  const { alarms = activeAlarms(seen) } = await askCluster(cluster, asked, signal)
+  if (alarms.length === 0) return []
+  return refusalOn(node.name, {
+    message: `etcd has an active alarm: ${[...new Set(alarms.map(({ kind }) => kind))].join(', ')}`,
+    tried: 'etcdctl alarm list',
+    next: 'see the steps to clear it with: etcd-deploy status',
+  })
+}
+
+async function outputOf(
+  { connections, signal }: SeeContext,
+  host: string,
+  script: Script,
+  what: string,
+): Promise<string> {
+  const { blocks } = await hostOf(connections, host).run([script], { what, signal, timeoutMs: longestMs })
+  return blocks[0]?.stdout ?? ''
+}
+
+const longestMs = 70_000

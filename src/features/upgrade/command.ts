@@ -1,0 +1,220 @@
+import { refusedError, type ExitCode } from '../../base/errors.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
+import { operationNames } from '../../engine/operation-names.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { bringBinaries } from '../../desired/fetch-binaries.ts'
+import { turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from '../../desired/upgrade-path.ts'
+import { parseVersion } from '../../etcd/versions.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { seeHosts } from '../../observe/hosts.ts'
+import { hostsOf } from '../../observe/new-nodes.ts'
+import { upgradeProbe } from '../../observe/probe/upgrade.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { firstProblems } from '../../preflight/first-problems.ts'
+import { abortLine } from '../../preflight/operation/unfinished.ts'
+import { releaseProblems } from '../../preflight/releases/problems.ts'
+import { confirmQuorumImpact } from '../../session/confirm.ts'
+import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { namedInventory } from '../../session/options.ts'
+import { refuseEarly } from '../../session/preflight-run.ts'
+import {
+  runOperation,
+  type Found,
+  type Operation,
+  type OperationOptions,
+  type Plan,
+} from '../../session/operation/run.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { withoutNewNodes } from '../../session/without-new-nodes.ts'
+import { checkSameData } from '../../session/same-data.ts'
+import { changedDefaults } from './changed-defaults.ts'
+import { checkAlarms, checkAuth } from './check-cluster.ts'
+import { checkInstalled, checkOutdated, checkPath, checkUpgrade } from './checks.ts'
+import { wasReverted, editRelease, withRelease } from './edit-release.ts'
+import { savedSnapshot } from './saved-snapshot.ts'
+import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
+
+const operationName = 'upgrade'
+/** A CA rotation may be paused during the upgrade. */
+const allowed = [operationName, operationNames.rotateCa]
+
+/** Upgrades or downgrades etcd on all members. The current release is read from the members. */
+export function upgrade(release: string | undefined, options: OperationOptions): Promise<ExitCode> {
+  return withSession({ command: operationName }, options, async (session) => {
+    const isAsked = release !== undefined && options.abort !== true
+    const asked = isAsked ? await clusterAt(session, release) : undefined
+    return runOperation(session, options, operationOf(session, options, asked))
+  })
+}
+
+/** Returns the cluster with the new release. It refuses unsupported version steps before it reports invalid settings. */
+async function clusterAt(session: Session, release: string): Promise<Cluster> {
+  const { cluster } = await withRelease(session, release).catch((error: unknown) => {
+    const [from, to] = [session.cluster.version, parseVersion(release)]
+    if (to !== undefined) refuse(session, checkPath(from, to, savedSnapshot(session.cluster, { from, to })))
+    throw error
+  })
+  return cluster
+}
+
+/** `asked` is the cluster with the release from the command line. */
+function operationOf(session: Session, options: OperationOptions, asked: Cluster | undefined): Operation {
+  const { cluster } = session
+  return {
+    name: operationName,
+    cancellation: {
+      probes: [upgradeProbe],
+      // No member runs the new release yet, so only the inventory must be reverted.
+      undo: async (record) => {
+        const { from, to } = wayRecorded(record)
+        if (cluster.version === to) await editRelease(session, from)
+      },
+    },
+    observe: () => seeHosts(session, [upgradeProbe]),
+    suspend: suspendRotation,
+    decide: (found) => {
+      const members = withoutNewNodes(session, found.seen)
+      return decide(members, options, asked, { ...found, seen: hostsOf(members.cluster, found.seen) })
+    },
+  }
+}
+
+async function decide(
+  session: Session,
+  options: OperationOptions,
+  asked: Cluster | undefined,
+  found: Found,
+): Promise<Plan | undefined> {
+  const { seen, own } = found
+  const isMember = ({ name }: Node): boolean => session.cluster.nodes.some((node) => node.name === name)
+  const wanted =
+    asked === undefined ? session : { ...session, cluster: { ...asked, nodes: asked.nodes.filter(isMember) } }
+  refuse(session, releaseProblems(wanted.cluster.version))
+  const record = own === undefined ? newRecord(wanted, options, found) : await resumed(session, own, asked, seen)
+  if (record !== undefined) return planOf(session, wanted, options, { ...found, record, isNamed: asked !== undefined })
+  await refuseEarly(wanted, seen, { operation: allowed, upgrades: true })
+  await editRelease(session, wanted.cluster.version)
+  session.emit({ type: 'note', message: `every member runs etcd ${wanted.cluster.version}` })
+  return undefined
+}
+
+function newRecord(
+  { cluster }: Session,
+  options: OperationOptions,
+  { seen, suspended }: Found,
+): OperationRecord | undefined {
+  const way = wayTo(cluster, seen)
+  if (way === undefined) return undefined
+  const finish = `etcd-deploy upgrade${namedInventory(options)}`
+  return beginOperation({ name: operationName, args: wayArguments(way), finish }, suspended)
+}
+
+/**
+ * Resumes the unfinished upgrade without a release or with the same one. Another release of the new minor version replaces it, and one of
+ * the old minor version rolls back.
+ */
+async function resumed(
+  session: Session,
+  recorded: OperationRecord,
+  asked: Cluster | undefined,
+  seen: ObservedState,
+): Promise<OperationRecord> {
+  const way = wayRecorded(recorded)
+  if (asked === undefined && (await wasReverted(session, way.to)))
+    throw refusedError({
+      message: `an upgrade to ${way.to} is unfinished, but ${session.cluster.file} has version ${session.cluster.version}`,
+      tried: 'compare the operation record with the inventory',
+      next: [
+        `to resume it: etcd-deploy upgrade ${way.to}`,
+        `to cancel it if no member runs ${way.to} yet: ${abortLine(recorded)}`,
+        `to roll back: etcd-deploy upgrade ${session.cluster.version}`,
+      ],
+    })
+  if (asked === undefined || asked.version === way.to) return recorded
+  const other = turned(way, asked, seen)
+  if (other !== undefined) return { ...recorded, args: wayArguments(other) }
+  throw refusedError({
+    message: `an upgrade from ${way.from} to ${way.to} is unfinished`,
+    tried: `upgrade to ${asked.version} instead`,
+    answered: `no reachable member still runs the minor version of ${way.from}, or ${asked.version} has another minor version than both`,
+    next: [
+      `finish it first: ${recorded.finish}`,
+      'if a member cannot run the new release: etcd-deploy member remove NODE, and add it again after the upgrade',
+    ],
+  })
+}
+
+/** `wanted` is the session with the new release. */
+function planOf(
+  session: Session,
+  wanted: Session,
+  options: OperationOptions,
+  { record, seen, own, isNamed }: Found & { record: OperationRecord; isNamed: boolean },
+): Plan {
+  const way = wayRecorded(record)
+  const isNew = own === undefined
+  return {
+    record,
+    check: async () => {
+      if (isNew) return checkBegin(wanted, way, seen, isNamed)
+      return own === record ? [] : checkTurn(wanted, own, seen)
+    },
+    needs: { leadsTo: wanted.cluster },
+    ask: async () => {
+      const names = wanted.cluster.nodes.map(({ name }) => name)
+      for (const message of isNew ? changedDefaults(wanted.cluster, way) : []) session.emit({ type: 'note', message })
+      if (isNew) await confirmQuorumImpact(wanted, options, { names, why: 'to run another release' }, seen)
+    },
+    snapshot: { of: session },
+    editInventory: async (keep) => {
+      const enablesV2 = needsEnableV2(wanted.cluster, way, seen)
+      if (enablesV2)
+        session.emit({
+          type: 'note',
+          message: 'the cluster has keys of the v2 API, which etcd 3.4 serves only with enable-v2',
+        })
+      const { cluster, isEdited } = await editRelease(session, way.to, { beforeWriting: () => keep(), enablesV2 })
+      const message = `${cluster.file} does not have the new release yet`
+      return { cluster, ...(!isEdited && { open: { message, next: 'edit it, then run:' } }) }
+    },
+    report: async ({ emit }) => emit({ type: 'note', message: `every member runs etcd ${way.to}` }),
+  }
+}
+
+async function checkBegin(
+  wanted: Session,
+  way: UpgradePath,
+  seen: ObservedState,
+  isNamed: boolean,
+): Promise<Problem[]> {
+  const { cluster, emit } = wanted
+  await refuseEarly(wanted, seen, { operation: allowed, upgrades: true })
+  for (const message of cluster.warnings) emit({ type: 'warning', message })
+  const problems = await firstProblems([
+    () => [
+      ...checkUpgrade(cluster, seen, savedSnapshot(cluster, way)),
+      ...(isNamed ? [] : checkOutdated(cluster, seen)),
+    ],
+    () => checkV2Keys(wanted, way, seen),
+    () => checkAuth(wanted, way, seen),
+    () => checkAlarms(wanted, seen),
+    () => checkSameData(wanted, seen),
+  ])
+  if (problems.every(({ warning }) => warning)) await bring(wanted, seen)
+  return problems
+}
+
+async function checkTurn(wanted: Session, recorded: OperationRecord, seen: ObservedState): Promise<Problem[]> {
+  const problems = checkInstalled(wanted.cluster, seen)
+  if (problems.length > 0) return problems
+  await refuseEarly(wanted, seen, { recorded, operation: allowed, upgrades: true })
+  await bring(wanted, seen)
+  return []
+}
+
+/** Downloads the binaries before the upgrade begins, so that it does not begin without them. */
+async function bring(session: Session, seen: ObservedState): Promise<void> {
+  const architectures = new Set(reachedHosts(seen).flatMap(([, on]) => on.architecture ?? []))
+  await bringBinaries({ ...session, architectures, download: true })
+}

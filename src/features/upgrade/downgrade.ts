@@ -1,0 +1,152 @@
+import type { EtcdStage, EtcdStep } from '../../desired/state.ts'
+import type { EndpointStatus } from '../../etcd/etcdctl-output.ts'
+import { atLeast, minorSeries, sameSeries } from '../../etcd/versions.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { reached, reachedHosts, withHost, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { hostChange } from '../../steps/host-change.ts'
+import { withRunningSettings } from './force-raft-snapshot.ts'
+
+/** Reached once the lower minor version can start on the data of every member. */
+export function downgradeStage(steps: readonly EtcdStep[]): EtcdStage {
+  return {
+    name: 'the data of every member has the format of the lower release',
+    steps,
+    waitUntilReached: true,
+    want: withRunningSettings,
+    reached: ({ cluster }, seen) => {
+      const members = healthyMembers(cluster, seen)
+      if (!isEnabled(cluster, members) || !members.every(({ status }) => hasFormatOf(cluster, status))) return false
+      // Once the restarts have begun, a member that is down has been converted before.
+      return members.length === cluster.nodes.length || hasBegun(cluster, members)
+    },
+  }
+}
+
+export const enableDowngrade: EtcdStep = {
+  name: 'enable the downgrade',
+  barrier: true,
+  next: ({ cluster }, seen) => {
+    const members = healthyMembers(cluster, seen)
+    const [first] = members
+    if (first === undefined || isEnabled(cluster, members)) return []
+    const series = minorSeries(cluster.version)
+    return [
+      {
+        host: first.node.name,
+        what: `enable the downgrade to ${series}`,
+        why: `etcd ${series} does not start in a cluster of a higher version`,
+        script: { text: enable, args: [...memberAccess(cluster, first.node), series] },
+        timeoutMs,
+        explain: ({ stderr }) => ({
+          host: first.node.name,
+          message: `etcd rejects the downgrade to ${series}`,
+          tried: `etcdctl downgrade validate ${series}, then etcdctl downgrade enable ${series}`,
+          answered: stderr.trim(),
+          next: ['to resume after fixing the cause: etcd-deploy upgrade', 'to cancel: etcd-deploy upgrade --abort'],
+        }),
+        predict: (before) => withTarget(before, `${series}.0`),
+      },
+    ]
+  },
+}
+
+/** Each member converts its data by itself, a few seconds after the leader has lowered the version of the cluster. */
+export const awaitStorageVersion: EtcdStep = {
+  name: 'storage version',
+  barrier: true,
+  next: ({ cluster }, seen) => {
+    const storageVersion = `${minorSeries(cluster.version)}.0`
+    return healthyMembers(cluster, seen)
+      .filter(({ status }) => !hasFormatOf(cluster, status))
+      .map(({ node, status }) =>
+        hostChange(node.name, {
+          what: `wait for the storage version ${storageVersion}`,
+          why: `its data has the format of ${minorSeries(status.version)}`,
+          waits: true,
+          script: { text: awaitStorage, args: [...memberAccess(cluster, node), storageVersion] },
+          timeoutMs,
+          explain: ({ stderr }) => ({
+            host: node.name,
+            message: `the member has not converted its data to the storage version ${storageVersion}`,
+            tried: 'etcdctl endpoint status, for a minute',
+            answered: stderr.trim(),
+            next: [
+              'the leader must reach every member: etcd-deploy status',
+              'to resume: etcd-deploy upgrade',
+              `to cancel the downgrade, which you can then begin again: etcd-deploy upgrade ${status.version}`,
+            ],
+          }),
+          after: (now) => withStatus(now, { storageVersion }),
+        }),
+      )
+  },
+}
+
+/**
+ * Ends a downgrade once all members run the higher release again. etcd also accepts this earlier, but the etcdctl of 3.5 lacks the command,
+ * and until then every restart can be rolled back.
+ */
+export const cancelDowngrade: EtcdStep = {
+  name: 'cancel the downgrade',
+  barrier: true,
+  next: ({ cluster }, seen) => {
+    const member = healthyMembers(cluster, seen).find(
+      ({ status: { downgradeTo } }) => downgradeTo !== undefined && !atLeast(downgradeTo, minorSeries(cluster.version)),
+    )
+    if (member === undefined) return []
+    return [
+      {
+        host: member.node.name,
+        what: 'cancel the downgrade',
+        why: `it keeps the cluster at version ${member.status.downgradeTo}`,
+        script: { text: cancel, args: memberAccess(cluster, member.node) },
+        timeoutMs,
+        predict: (before) => withTarget(before, undefined),
+      },
+    ]
+  },
+}
+
+interface Member {
+  node: Node
+  status: EndpointStatus
+}
+
+function healthyMembers({ nodes }: Cluster, seen: ObservedState): Member[] {
+  return nodes.flatMap((node) => {
+    const etcd = reached(seen, node.name)?.etcd
+    return etcd?.healthy === true && etcd.status !== undefined ? [{ node, status: etcd.status }] : []
+  })
+}
+
+/** The storage version alone proves nothing: it is also the lower one in the first seconds after an upgrade. */
+function isEnabled(cluster: Cluster, members: readonly Member[]): boolean {
+  const target = `${minorSeries(cluster.version)}.0`
+  return hasBegun(cluster, members) || members.some(({ status }) => status.downgradeTo === target)
+}
+
+/** A member with the lower release keeps the version of the cluster low, also if a leader with 3.5 has ended etcd's downgrade early. */
+function hasBegun({ version }: Cluster, members: readonly Member[]): boolean {
+  return members.some(({ status }) => sameSeries(status.version, version))
+}
+
+function hasFormatOf({ version }: Cluster, status: EndpointStatus): boolean {
+  return sameSeries(status.storageVersion ?? status.version, version)
+}
+
+function withTarget(seen: ObservedState, downgradeTo: string | undefined): ObservedState {
+  return reachedHosts(seen).reduce((all, [host]) => withHost(all, host, (on) => withStatus(on, { downgradeTo })), seen)
+}
+
+function withStatus({ etcd }: ReachedHost, changed: Partial<EndpointStatus>): Pick<ReachedHost, 'etcd'> {
+  return { etcd: etcd && { ...etcd, status: etcd.status && { ...etcd.status, ...changed } } }
+}
+
+/** The scripts give up after a minute. */
+const timeoutMs = 120_000
+
+const enable = shellFile(import.meta.url, './enable-downgrade.sh')
+const awaitStorage = shellFile(import.meta.url, './await-storage-version.sh')
+const cancel = shellFile(import.meta.url, './cancel-downgrade.sh')

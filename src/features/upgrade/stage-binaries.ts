@@ -1,0 +1,76 @@
+import { layoutOf } from '../../etcd/layout.ts'
+import type { FileWant } from '../../desired/file.ts'
+import type { EtcdStep } from '../../desired/state.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { isHealthy } from '../../observe/members.ts'
+import { pushedVersion } from '../../observe/pushed-version.ts'
+import type { ReachedHost } from '../../observe/state.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { missingOf, nameOf, sumsArguments } from '../../steps/binaries.ts'
+import { changeEach, type HostChange } from '../../steps/host-change.ts'
+
+/**
+ * Pushes the new binaries to all hosts, beside those in use, before the first member is upgraded. A member that crashes meanwhile restarts
+ * with its old release.
+ */
+export const stageBinaries: EtcdStep = {
+  name: 'next binaries',
+  next: (want, seen) =>
+    changeEach(seen, (on, host) => {
+      const { cluster } = want
+      const { waiting, installed } = on.upgrade ?? {}
+      const isInUse = installed === cluster.version
+      const isPushed = pushedVersion(cluster, on) === cluster.version
+      const wanted = want.members.get(host)?.binaries ?? []
+      // Missing or damaged binaries may be the cause why a member is unhealthy.
+      const isBroken = !isHealthy(on) && missingOf(cluster, on, wanted).length > 0
+      if (isInUse && isPushed && !isBroken) return waiting === undefined ? undefined : removeStaged(cluster)
+      if (waiting === cluster.version) return isInUse && !isPushed ? installRemaining(cluster) : undefined
+      return wanted.length === 0 ? undefined : push(cluster, on, wanted)
+    }),
+}
+
+function push(cluster: Cluster, { upgrade }: ReachedHost, wanted: readonly FileWant[]): HostChange {
+  const { nextDir } = layoutOf(cluster)
+  return {
+    what: `push ${wanted.map(nameOf).join(', ')} ${cluster.version} beside those in use`,
+    why: `the host has etcd ${upgrade?.installed ?? 'of another release'}`,
+    script: {
+      text: pushNext,
+      args: [nextDir, ...sumsArguments(cluster, wanted)],
+      files: wanted.map((file) => ({ ...file, path: `${nextDir}/${nameOf(file)}` })),
+    },
+    timeoutMs: 600_000,
+    after: nowWaiting(cluster.version),
+  }
+}
+
+/** Removes staged binaries that remain after a rollback. */
+function removeStaged(cluster: Cluster): HostChange {
+  return {
+    what: 'remove unneeded staged binaries',
+    why: `etcd ${cluster.version} is already installed`,
+    script: { text: 'rm -rf -- "$1"', args: [layoutOf(cluster).nextDir] },
+    timeoutMs: 60_000,
+    after: nowWaiting(undefined),
+  }
+}
+
+/** Installs the remaining binaries if a boot interrupted the restart of the member. */
+function installRemaining(cluster: Cluster): HostChange {
+  const { nextDir, binarySums } = layoutOf(cluster)
+  return {
+    what: 'install the remaining staged binaries',
+    why: `etcd ${cluster.version} is already in use`,
+    script: { text: takeNext, args: [nextDir, binarySums] },
+    timeoutMs: 60_000,
+    after: nowWaiting(undefined),
+  }
+}
+
+function nowWaiting(waiting: string | undefined): HostChange['after'] {
+  return ({ upgrade }) => ({ upgrade: upgrade && { ...upgrade, waiting } })
+}
+
+const takeNext = shellFile(import.meta.url, './take-waiting.sh')
+const pushNext = shellFile(import.meta.url, './push-next.sh')

@@ -1,0 +1,103 @@
+import type { EtcdStep } from '../../desired/state.ts'
+import { releaseOf, type UpgradePath } from '../../desired/upgrade-path.ts'
+import { hostOf } from '../../engine/observe.ts'
+import { refusalOn, type Problem } from '../../engine/problem.ts'
+import { exitCode } from '../../base/errors.ts'
+import { layoutOf } from '../../etcd/layout.ts'
+import { minorSeries } from '../../etcd/versions.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import type { SeeContext } from '../../observe/hosts.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import { logDirOf, readV2Keys, v2KeysOf, v2KeysText } from '../../observe/v2-keys.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { changeEach } from '../../steps/host-change.ts'
+
+/** Only 3.3 serves the v2 API by default. So its clients need `enable-v2` from 3.4 on, unless the inventory has decided already. */
+export function needsEnableV2({ nodes }: Cluster, { from, to }: UpgradePath, seen: ObservedState): boolean {
+  const isUndecided = nodes.some(({ settings }) => settings['enable-v2'] === undefined)
+  return minorSeries(from) === '3.3' && minorSeries(to) === '3.4' && isUndecided && v2KeysOf(seen).length > 0
+}
+
+/** Refuses an upgrade from 3.5 to 3.6 if a member still has keys of the v2 API, because 3.6 would crash at its start. */
+export async function checkV2Keys(
+  { cluster, connections, signal }: SeeContext,
+  way: UpgradePath,
+  seen: ObservedState,
+): Promise<Problem[]> {
+  if (minorSeries(way.from) !== '3.5' || minorSeries(way.to) !== '3.6') return []
+  const found = await Promise.all(
+    reachedHosts(seen).map(async ([host]) => {
+      const own = clusterOn(cluster, host)
+      const script = { text: findKeys, args: [layoutOf(own).etcdutl, own.paths.data, logDirOf(own)] }
+      const options = { what: 'search the data for keys of v2', signal, timeoutMs: 70_000 }
+      const { blocks } = await hostOf(connections, host).run([script], options)
+      return v2Problem(host, blocks[0]?.stdout ?? '', way)
+    }),
+  )
+  return found.flat()
+}
+
+/** `output` is that of find-v2-keys.sh. */
+export function v2Problem(host: string, output: string, { from, to }: UpgradePath): Problem[] {
+  // etcd 3.6 overlooks hidden keys.
+  const keys = (readV2Keys(output)?.keys ?? []).filter((key) => !key.startsWith('/_'))
+  if (keys.length > 0)
+    return refusalOn(host, {
+      message: `its data still contains keys of the v2 API, with which etcd ${to} does not start`,
+      tried: 'search its log and the last snapshot of it',
+      answered: v2KeysText(keys),
+      next: waysToDelete(from, to),
+    })
+  const answered = output.replaceAll(/^v2 stored .*/gm, '').trim()
+  if (answered === '') return []
+  return refusalOn(host, {
+    message: `its data could not be searched for keys of the v2 API, with which etcd ${to} would not start`,
+    tried: 'etcdutl check v2store',
+    answered,
+    next: 'fix the error above, then run the same command again; nothing was changed',
+  })
+}
+
+/** Only the new snapshot of its log shows for certain what 3.6 would find. This ends the upgrade before any member runs that release. */
+export function stopAtV2Content(past: bigint): EtcdStep {
+  return {
+    name: 'keys of the v2 API',
+    barrier: true,
+    next: ({ cluster }, seen) =>
+      changeEach(seen, (on, host) => {
+        if (!hasV2Content(cluster, on) || (on.upgrade?.snapshotIndex ?? 0n) < past) return undefined
+        const [from, to] = [releaseOf(cluster, on) ?? '3.5', cluster.version]
+        return {
+          what: 'check the new snapshot of the log',
+          why: 'it contains data of the v2 API',
+          waits: true,
+          script: { text: 'exit 1' },
+          timeoutMs: 60_000,
+          explain: () => ({
+            host,
+            message: `its data still contains keys, users or roles of the v2 API, with which etcd ${to} does not start`,
+            tried: 'search the new snapshot of its log',
+            answered: v2KeysText(on.upgrade?.v2Content ?? []),
+            next: [`roll back first: etcd-deploy upgrade ${from}`, ...waysToDelete(from, to)],
+            exitCode: exitCode.refused,
+          }),
+          after: ({ upgrade }) => ({ upgrade: upgrade && { ...upgrade, v2Content: [] } }),
+        }
+      }),
+  }
+}
+
+export function hasV2Content(cluster: Cluster, on: ReachedHost): boolean {
+  return (on.upgrade?.v2Content?.length ?? 0) > 0 && releaseOf(cluster, on)?.startsWith('3.5.') === true
+}
+
+function waysToDelete(from: string, to: string): string[] {
+  return [
+    `set 'enable-v2': true in the settings (with version: '${from}' in the inventory), and run etcd-deploy up`,
+    'delete them as "Keys of the v2 API" in docs/upgrades.md shows',
+    `remove enable-v2, run etcd-deploy up, then: etcd-deploy upgrade ${to}`,
+  ]
+}
+
+const findKeys = shellFile(import.meta.url, './find-v2-keys.sh')

@@ -1,0 +1,102 @@
+import { beforeEach, afterAll, afterEach, describe, expect, test } from 'vitest'
+import { otherAddress, setAddresses } from '../../lab/addresses.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { startEtcdDeploy } from '../kill/started.ts'
+import { expectHealthy } from '../support/cluster.ts'
+import { footprints } from '../support/footprint.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { expectDone, eventText, problemText } from '../support/run-events.ts'
+import { isIncluded } from '../support/is-included.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const map = hosts.map((host) => `${labHost(host).address}=${otherAddress(host)}`).join(',')
+
+describe.runIf(isIncluded('renumbered hosts'))('changed addresses', () => {
+  let site: Site
+
+  beforeEach(async () => {
+    await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address])))
+    site = await newCluster(hosts)
+    await hostOutput('node1', 'etcdctl put kept yes')
+  })
+  afterEach(() => site.remove())
+  afterAll(async () => {
+    await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address])))
+    await labReset(hosts)
+  })
+
+  test('of a stopped cluster: up names change-ip for the edited inventory and changes nothing', async () => {
+    await expectDone(site.run(['stop', '--yes']))
+    await renumber()
+    editByHand()
+    const before = await footprints(hosts)
+    // known_hosts has no keys for these addresses yet.
+    const up = await site.run(['up', '--accept-new-host-keys'])
+    expect(up.code, eventText(up)).toBe(3)
+    expect(problemText(up)).toMatch(/etcd knows node1 at [^]*etcd-deploy change-ip/)
+    expect(await footprints(hosts)).toEqual(before)
+    await expectDone(site.run(['change-ip', '--yes']))
+    await expectIntact()
+  })
+
+  test('during a paused CA rotation: change-ip works, and the rotation can be completed', async () => {
+    await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
+    await renumber()
+    const moved = await site.run(['change-ip', '--map', map, '--yes'])
+    expect(moved.code, eventText(moved)).toBe(0)
+    expect(moved.stdout).toMatch(/rotate-certs --ca is still unfinished/)
+    await expectDone(site.run(['rotate-certs', '--ca', '--continue', '--no-pause']))
+    await expectIntact()
+  })
+
+  test('after another controller finished change-ip, the first one no longer reports it as unfinished', async () => {
+    await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address, otherAddress(host)])))
+    const move = ['change-ip', 'node2', otherAddress('node2'), '--yes', '--no-snapshot']
+    const controller = startEtcdDeploy([...move, '-i', site.file, '--json'], site.env)
+    await controller.printed(/"type":"record-written"/)
+    controller.signal('SIGKILL')
+    await controller.ended
+    const other = await newSite({ nodes: hosts, from: site })
+    other.edit({ nodes: site.inventory.nodes })
+    await expectDone(other.run(move))
+    await expectDone(other.run(['change-ip', 'node2', labHost('node2').address, '--yes', '--no-snapshot']))
+    // The current `pki/`, as the first controller would get it from the other by Git.
+    site.edit({ tls: { pki: { dir: other.pki } } })
+    const up = await site.run('up')
+    expect(up.code, eventText(up)).toBe(0)
+    const again = await site.run('change-ip')
+    expect(again.code, eventText(again)).toBe(0)
+    expect(again.stdout).toMatch(/no change-ip is unfinished/)
+    other.remove()
+  })
+
+  test("an address of a host without etcd: the message names the member's address, and no member is replaced", async () => {
+    await labReset(['node4'])
+    site.edit({ nodes: { ...site.inventory.nodes, node3: { address: labHost('node4').address } } })
+    const members = await hostOutput('node1', 'etcdctl member list')
+    const up = await site.run('up')
+    expect(up.code, eventText(up)).toBe(3)
+    expect(problemText(up)).toMatch(/etcd knows node3 at [^]*correct the address/)
+    expect(problemText(up)).not.toMatch(/data is gone/)
+    const replace = await site.run(['member replace', 'node3', '--no-snapshot'])
+    expect(replace.code, eventText(replace)).toBe(3)
+    expect(problemText(replace)).toMatch(/it may serve there/)
+    expect(await hostOutput('node1', 'etcdctl member list')).toBe(members)
+  })
+
+  async function renumber(): Promise<void> {
+    await Promise.all(hosts.map((host) => setAddresses(host, [otherAddress(host)])))
+  }
+
+  function editByHand(): void {
+    site.edit({ nodes: Object.fromEntries(hosts.map((host) => [host, { address: otherAddress(host) }])) })
+  }
+
+  async function expectIntact(): Promise<void> {
+    await expectHealthy('node1')
+    expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+    const up = await site.run('up')
+    expect(up.code, eventText(up)).toBe(0)
+  }
+})

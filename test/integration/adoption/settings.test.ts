@@ -1,0 +1,198 @@
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { readCertificate } from '../../../src/pki/certificate.ts'
+import type { FoundKind } from '../../found/found.ts'
+import { copyFiles, installRelease, startUnit, writeFiles } from '../../found/on-hosts.ts'
+import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
+import { hostOutput, labHost, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
+import { mustRun } from '../../lab/process.ts'
+import { foundSite, type FoundSite } from '../support/found-site.ts'
+import { isIncluded } from '../support/is-included.ts'
+import { expectDone, problemText } from '../support/run-events.ts'
+
+const alone = ['--yes', '--allow-downtime', '--no-snapshot']
+const ssl = '/etc/etcd/ssl'
+
+describe.runIf(isIncluded('adopted settings'))('a converted member equals the found one', () => {
+  test('an etcd on localhost stays there, and its data in /root must move first', { timeout: 200_000 }, async () => {
+    const site = await oneMember('3.5.30', ['--data-dir /root/etcd', '--wal-dir='])
+    const { run, answer } = await site.look()
+    expect(run.code, run.stdout).toBe(0)
+    expect(answer?.obstacles.map(({ message }) => message)).toEqual([expect.stringContaining('data is in /root/etcd')])
+    await expectDone(site.run('status'))
+    await expectDone(site.run('snapshot save', 'found.db'))
+    const refused = await site.run('adopt --convert', ...alone)
+    expect([refused.code, problemText(refused)]).toEqual([3, expect.stringContaining('to /var/lib/etcd-main')])
+
+    await hostOutput('node1', 'systemctl stop etcd; mv /root/etcd /var/lib/etcd-main')
+    await runEtcd('node1', ['--data-dir /var/lib/etcd-main'])
+    await expectDone(site.run('adopt --convert', ...alone))
+    expect(await sockets('node1')).toEqual(['127.0.0.1:2379', '127.0.0.1:2380'])
+    await expectDone(site.run('plan --detailed-exitcode'))
+  })
+
+  test(
+    '3.3 still demands certificates, and a change of access needs its own option',
+    { timeout: 200_000 },
+    async () => {
+      const { address } = labHost('node1')
+      const flags = [
+        '--data-dir /var/lib/etcd --enable-v2=false',
+        `--listen-client-urls https://${address}:2379 --advertise-client-urls https://0.0.0.0:2379`,
+        `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --ca-file ${ssl}/ca.crt`,
+      ]
+      const site = await oneMember('3.3.25', flags, async () => {
+        const ca = await newOpensslCa('/CN=found CA', 800)
+        await installCertificates('node1', ca, [address, 'localhost'])
+      })
+      const { run, answer } = await site.look()
+      expect(answer?.obstacles, run.stdout).toEqual([])
+      const refused = await site.runPlain('adopt --convert', ...alone)
+      expect(refused.code, refused.stderr).toBe(3)
+      expect(refused.stderr).toMatch(
+        /advertised client URLs \(!\) +https:\/\/0\.0\.0\.0:2379 +https:[^]*no member was changed[^]*--allow-access-changes/,
+      )
+      await hostOutput('node1', 'systemctl is-active etcd && test ! -e /etc/etcd-main')
+
+      await expectDone(site.run('adopt --convert', ...alone, '--allow-access-changes'))
+      expect(await sockets('node1')).toEqual([`${address}:2379`, '127.0.0.1:2380'])
+      const read = `ETCDCTL_API=3 etcdctl --endpoints https://${address}:2379 --cacert ${ssl}/ca.crt get a`
+      expect((await onHost('node1', read)).code).not.toBe(0)
+      await hostOutput('node1', `${read} --cert ${ssl}/etcd.crt --key ${ssl}/etcd.key`)
+      expect(await environment('node1')).toContain('ETCD_ENABLE_V2=false')
+      await expectDone(site.run('status'))
+    },
+  )
+
+  test('a cluster of a role, with a dead member, converts with no difference', { timeout: 350_000 }, async () => {
+    const hosts = ['node1', 'node2', 'node3'] as const
+    const ca = await newOpensslCa('/CN=found CA', 800)
+    const site = await foundSite(role(ca), hosts)
+    onTestFinished(() => site.remove())
+    const before = await sockets('node1')
+    await hostOutput('node3', 'systemctl disable --now etcd; rm -r /var/lib/etcd /etc/systemd/system/etcd.service')
+    const places = hosts.map((host) => `${host}=${labHost(host).address}`).join(',')
+    const { run, answer } = await site.look('--nodes', places)
+    expect(answer?.differences, run.stdout).toEqual([])
+    await expectDone(site.run('member replace', 'node3', '--yes'))
+    expect(await environment('node3')).toContain('ETCD_QUOTA_BACKEND_BYTES=4294967296')
+
+    await expectDone(site.run('adopt --convert', '--yes'))
+    expect(await sockets('node1')).toEqual(before)
+    expect(await environment('node1')).not.toContain('ETCD_CLIENT_CERT_AUTH')
+    await hostOutput('node1', `cmp ${ssl}/etcd.crt /etc/etcd-main/tls/server.crt`)
+    await hostOutput('node1', 'test "$(stat -c %U /var/lib/etcd)" = etcd')
+    await expectSameClients()
+    await expectDone(site.run('plan --detailed-exitcode'))
+
+    await expectDone(site.run('rotate-certs', '--yes'))
+    await expectDone(site.run('restart', '--on', 'node1', '--yes'))
+    const peer = readCertificate(await hostOutput('node1', 'cat /etc/etcd-main/tls/peer.crt'))
+    expect(peer).toMatchObject({ name: { cn: 'etcd-peer' }, ipAddresses: [] })
+    await expectSameClients()
+    await expectDone(site.run('status'))
+  })
+})
+
+async function expectSameClients(): Promise<void> {
+  const as = (name: string): string =>
+    `etcdctl --endpoints https://node1.db.test:2379 --cacert ${ssl}/ca.crt --cert /root/${name}.crt --key /root/${name}.key put a b`
+  await hostOutput('node1', as('app'))
+  expect((await onHost('node1', as('revoked'))).code).not.toBe(0)
+  await hostOutput('node1', 'etcdctl --endpoints http://127.0.0.1:2379 get a')
+  await hostOutput('node1', 'etcdctl-etcd-main endpoint health && etcdctl-etcd-main snapshot save /root/now.db')
+}
+
+/** Has the habits of several Ansible roles at once. */
+function role(ca: OpensslCa): FoundKind {
+  return {
+    async build(hosts) {
+      const client = (name: string) => ca.issue(name, { subject: `/CN=${name}`, usage: 'clientAuth', days: 400 })
+      const [app, revoked] = [await client('app'), await client('revoked')]
+      const list = await revocationList(ca, revoked.cert)
+      const peers = hosts.map((host) => `${host}=https://${host}.db.test:2380`).join(',')
+      const names = hosts.map((host) => `${labHost(host).address} ${host}.db.test`).join('\n')
+      const started = hosts.map(async (host, index) => {
+        const [{ address }, second] = [labHost(host), spareAddress(60 + index)]
+        await installRelease(host, '3.5.30', '/usr/local/bin')
+        await installCertificates(host, ca, [`${host}.db.test`])
+        const clients = {
+          'app.crt': app.cert,
+          'app.key': app.key,
+          'revoked.crt': revoked.cert,
+          'revoked.key': revoked.key,
+        }
+        await copyFiles(
+          host,
+          Object.fromEntries(Object.entries(clients).map(([name, file]) => [`/root/${name}`, file])),
+        )
+        await copyFiles(host, { [`${ssl}/revoked.crl`]: list })
+        const account = `useradd --system etcd; install -d -o etcd -g etcd -m 700 /var/lib/etcd; chown -R etcd: ${ssl}`
+        await hostOutput(host, `cat >>/etc/hosts; ip addr add ${second}/32 dev eth0; ${account}`, `${names}\n`)
+        const flags = [
+          `--name ${host} --data-dir /var/lib/etcd --wal-dir= --quota-backend-bytes 4294967296 --initial-cluster ${peers}`,
+          `--listen-peer-urls https://${address}:2380 --initial-advertise-peer-urls https://${host}.db.test:2380`,
+          `--listen-client-urls https://${address}:2379,https://${second}:2379,http://127.0.0.1:2379`,
+          `--advertise-client-urls https://${host}.db.test:2379 --client-crl-file ${ssl}/revoked.crl`,
+          `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --trusted-ca-file ${ssl}/ca.crt`,
+          `--peer-cert-file ${ssl}/etcd.crt --peer-key-file ${ssl}/etcd.key --peer-trusted-ca-file ${ssl}/ca.crt`,
+          '--peer-cert-allowed-cn etcd-peer',
+        ]
+        await runEtcd(host, flags, 'etcd')
+      })
+      await Promise.all(started)
+      return { endpoints: [] }
+    },
+  }
+}
+
+async function oneMember(version: string, flags: readonly string[], prepare?: () => Promise<void>): Promise<FoundSite> {
+  const build: FoundKind['build'] = async () => {
+    await installRelease('node1', version, '/usr/local/bin')
+    await prepare?.()
+    await runEtcd('node1', flags)
+    return { endpoints: [] }
+  }
+  const site = await foundSite({ build }, ['node1'])
+  onTestFinished(() => site.remove())
+  return site
+}
+
+async function installCertificates(host: NodeName, ca: OpensslCa, names: readonly string[]): Promise<void> {
+  const { cert, key } = await ca.issue(host, { subject: '/CN=etcd-peer', names, days: 400 })
+  await copyFiles(host, { [`${ssl}/ca.crt`]: ca.cert, [`${ssl}/etcd.crt`]: cert })
+  await copyFiles(host, { [`${ssl}/etcd.key`]: key, ...(host === 'node1' && { [`${ssl}/ca.key`]: ca.key }) }, '600')
+}
+
+async function revocationList(ca: OpensslCa, cert: string): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'found-crl-'))
+  const [config, list] = [join(folder, 'ca.cnf'), join(folder, 'list.pem')]
+  const { serial } = readCertificate(readFileSync(cert))
+  const even = serial.padStart(serial.length + (serial.length % 2), '0')
+  writeFileSync(join(folder, 'index'), `R\t491231000000Z\t250101000000Z\t${even}\tunknown\t/CN=revoked\n`)
+  writeFileSync(config, `[ca]\ndefault_ca = own\n[own]\ndatabase = ${folder}/index\ndefault_md = sha256\n`)
+  const signer = ['-cert', ca.cert, '-keyfile', ca.key]
+  await mustRun('openssl', ['ca', '-config', config, '-gencrl', '-crldays', '30', ...signer, '-out', list])
+  return list
+}
+
+/** Returns when the member is ready, which needs quorum. */
+async function runEtcd(host: NodeName, flags: readonly string[], user = 'root'): Promise<void> {
+  const service = `Type=notify\nUser=${user}\nExecStart=/usr/local/bin/etcd ${flags.join(' ')}\nRestart=on-failure`
+  await writeFiles(host, {
+    '/etc/systemd/system/etcd.service': `[Service]\n${service}\n[Install]\nWantedBy=multi-user.target`,
+  })
+  await startUnit(host, 'etcd')
+  await hostOutput(host, 'systemctl start etcd')
+}
+
+async function sockets(host: NodeName): Promise<string[]> {
+  const lines = await hostOutput(host, 'ss -Hltn')
+  return (lines.match(/\S+:23(79|80)\b/g) ?? []).toSorted()
+}
+
+function environment(host: NodeName): Promise<string> {
+  return hostOutput(host, `tr '\\0' '\\n' </proc/$(pgrep -x etcd)/environ`)
+}

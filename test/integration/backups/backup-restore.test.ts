@@ -1,0 +1,76 @@
+import { execFile } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { gzipSync } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
+import { program } from '../../instruments/run-cli.ts'
+import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { isIncluded } from '../support/is-included.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { expectDone, notesOf, problemText } from '../support/run-events.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+
+test.runIf(isIncluded('restored backups'))(
+  'after down, the newest backup of the chosen cluster is tested, fetched and restored',
+  { timeout: 400_000 },
+  async () => {
+    const site = await newCluster(hosts, { backup: { every: '6h' } })
+    const value = (): Promise<string> => hostOutput('node1', 'etcdctl get key --print-value-only')
+    await hostOutput('node1', 'etcdctl put key first')
+    await expectDone(site.run('backup now'))
+
+    // stdout has the snapshot alone.
+    const words = [program, 'snapshot', 'save', '-', '-i', site.file]
+    const options = { encoding: 'buffer', maxBuffer: 2 ** 26, env: { ...process.env, ...site.env } } as const
+    const { stdout } = await promisify(execFile)(process.execPath, words, options)
+    const file = join(site.folder, 'piped.db')
+    writeFileSync(file, stdout)
+    expect(snapshotStatus(file)).toMatchObject({ isProven: true, totalKeys: 1 })
+
+    await expectDone(site.run(['down', '--yes']))
+    const first = await site.run(['snapshot restore', '--latest'])
+    expect(first.code, first.stdout).toBe(0)
+    expect(notesOf(first)).toMatch(/the newest backup is .*, 1 keys?[^]*compared all keys and values/)
+    expect(await value()).toBe('first\n')
+
+    // The new cluster has another ID, so the next restore must choose. The test has not changed the backup.
+    await hostOutput('node1', 'etcdctl put key second')
+    await expectDone(site.run('backup now'))
+    await expectDone(site.run(['down', '--yes']))
+    const unclear = await site.run(['snapshot restore', '--latest'])
+    expect(unclear.code, unclear.stdout).toBe(2)
+    const ids = [...problemText(unclear).matchAll(/--cluster-id ([0-9a-f]+)/g)].map(([, id = '']) => id)
+    expect(ids).toHaveLength(2)
+    await expectDone(site.run(['snapshot restore', '--latest', '--cluster-id', ids[1]!]))
+    expect(await value()).toBe('first\n')
+
+    await expectDone(site.run(['down', '--purge', '--yes']))
+    writeFileSync(`${file}.gz`, gzipSync(stdout))
+    await expectDone(site.run(['snapshot restore', `${file}.gz`]))
+    expect(await value()).toBe('first\n')
+    site.remove()
+    await labReset(hosts)
+  },
+)
+
+test.runIf(isIncluded('restored backups')).each(['3.4.23', '3.5.16', '3.7.3'])(
+  'a backup of etcd %s passes its test after a compaction up to the present revision',
+  async (version) => {
+    const site = await newCluster(['node1'], { version, backup: { every: '6h' } })
+    const testedAfter = async (commands: string): Promise<string> => {
+      await hostOutput('node1', commands)
+      await expectDone(site.run('backup now'))
+      const run = await site.run(['snapshot test', '--latest'])
+      expect(run.code, run.stdout).toBe(0)
+      return run.stdout
+    }
+    const put = await testedAfter('etcdctl put a 1 && etcdctl put b 2 && etcdctl compact --physical 3')
+    expect(put).toContain('2 keys, revision 3; compared all keys and values')
+    expect(await testedAfter('etcdctl del b && etcdctl compact --physical 4')).toContain(', 1 keys')
+    site.remove()
+    await labReset(['node1'])
+  },
+)

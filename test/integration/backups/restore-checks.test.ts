@@ -1,0 +1,116 @@
+import { createHash } from 'node:crypto'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { ClusterStatus } from '../../../src/features/status/model.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { startEtcdDeploy } from '../kill/started.ts'
+import { gatewayOf } from '../support/gateway.ts'
+import { isIncluded } from '../support/is-included.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { advised, dataOn, emptyMirror, expectEnd, expectRefused, putKeys } from '../support/restores.ts'
+import { expectDone } from '../support/run-events.ts'
+import { tarballOf } from '../support/site.ts'
+
+const one: NodeName[] = ['node1']
+
+test.runIf(isIncluded('checks before a restore'))(
+  'a restore refuses before it ends the cluster, and the test finds the same reasons',
+  { timeout: 400_000 },
+  async () => {
+    onTestFinished(async () => void (await labReset(['node1', 'node2'])), 120_000)
+    await labReset(['node2'])
+    const site = await newCluster(one, { backup: { every: '6h' } })
+    const { version, nodes } = site.inventory
+    const binaries = { file: await tarballOf(version) }
+    const [file, copy, broken] = ['saved.db', 'copy.db', 'broken.db'].map((name) => join(site.folder, name)) as [
+      string,
+      string,
+      string,
+    ]
+    const replace = (source = file) => site.run(['snapshot restore', '--replace', source, '--yes'])
+    await putKeys('node1')
+    await expectDone(site.run('backup now'))
+    const post = await gatewayOf(site)
+    for (const alarm of ['NOSPACE', 'CORRUPT'])
+      expect(await post('maintenance/alarm', { action: 'ACTIVATE', memberID: '7', alarm })).toBe(200)
+    await expectDone(site.run(['snapshot save', file]))
+
+    site.edit({ version: '3.5.30', binaries: { file: await tarballOf('3.5.30') } })
+    const tooNew = /was written by etcd 3.6, and etcd 3.5.30 cannot read it/
+    await expectRefused(one, replace, 3, tooNew)
+    for (const source of [file, '--latest']) await expectEnd(site.run(['snapshot test', source]), 3, tooNew)
+    site.edit({ version, binaries })
+
+    // The checksum is right, but all pages after the meta pages are not.
+    const pages = readFileSync(file).subarray(0, -32).fill(0xff, 8192)
+    writeFileSync(broken, Buffer.concat([pages, createHash('sha256').update(pages).digest()]))
+    await expectRefused(one, () => replace(broken), 1, /panic|fatal error|unexpected fault/)
+
+    // Only a new cluster minds other files in the data directory.
+    await hostOutput('node1', 'touch /var/lib/etcd/notes')
+    await expectRefused(one, replace, 3, /contains files that are not etcd's/)
+    writeFileSync(copy, Buffer.from(await hostOutput('node1', 'base64 /var/lib/etcd/member/snap/db'), 'base64'))
+    await expectEnd(site.run(['snapshot test', copy]), 1, /--skip-hash-check/)
+    await expectEnd(site.run(['snapshot test', copy, '--skip-hash-check']), 0, /"warning".*not etcd's[^]*120 keys/)
+    await hostOutput('node1', 'rm /var/lib/etcd/notes')
+
+    // From here on, the controller gets no binaries, and lacks a secret.
+    site.env['XDG_CACHE_HOME'] = join(site.folder, 'cache')
+    site.edit({
+      binaries: { mirror: await emptyMirror() },
+      backup: { every: '6h', copyWith: ['true', '{file}'], secrets: { pw: { env: 'RESTIC_PASSWORD' } } },
+      nodes: { ...nodes, node2: { address: labHost('node2').address } },
+    })
+    await expectRefused(['node1', 'node2'], replace, 1, /404/)
+    site.edit({ nodes })
+    await expectEnd(replace(), 0, /binaries on the hosts are used[^]*RESTIC_PASSWORD[^]*saved during the alarm CORRUPT/)
+    expect(await hostOutput('node1', 'etcdctl alarm list && etcdctl put accepted yes')).toBe('OK\n')
+    await expectEnd(site.run(['down', '--yes']), 0, /the binaries stay/)
+    await expectEnd(site.run(['snapshot restore', '--latest']), 0, /RESTIC_PASSWORD/)
+    expect(await dataOn('node1')).toEqual({ revision: 2_000_000_006, keys: 120 })
+
+    // Everything is lost but the file and the inventory.
+    rmSync(site.pki, { recursive: true })
+    site.edit({ binaries, nodes: { node2: { address: labHost('node2').address } } })
+    const lost = await expectEnd(site.run(['recover', '--from', file]), 3, /records no cluster/)
+    await expectEnd(site.run(advised(lost, /snapshot restore/)), 0, /new CA: all clients need it, and new certificates/)
+    expect(await dataOn('node2')).toMatchObject({ keys: 120 })
+  },
+)
+
+test.runIf(isIncluded('checks before a restore'))(
+  'the host keeps a secret that the controller lacks, and status tells a running restore from a killed one',
+  { timeout: 240_000 },
+  async () => {
+    onTestFinished(async () => void (await labReset(one)), 120_000)
+    const site = await newCluster(one)
+    const copyWith = ['grep', '-qx', 'sesame', '{secrets}/pw', '{file}']
+    site.edit({ backup: { every: '6h', copyWith, secrets: { pw: { env: 'RESTIC_PASSWORD' } } } })
+    site.env['RESTIC_PASSWORD'] = 'sesame'
+    await expectDone(site.run('up'))
+    delete site.env['RESTIC_PASSWORD']
+    await putKeys('node1')
+    const file = join(site.folder, 'saved.db')
+    await expectDone(site.run(['snapshot save', file]))
+
+    const replace = ['--replace', file, '--yes']
+    const status = async (): Promise<ClusterStatus> => JSON.parse((await site.run('status')).stdout) as ClusterStatus
+    const controller = startEtcdDeploy(['snapshot', 'restore', ...replace, '-i', site.file, '--json'], site.env)
+    await controller.printed(/"type":"change-end".*rename the data/)
+    controller.signal('SIGSTOP')
+    const running = await status().finally(() => controller.signal('SIGKILL'))
+    await controller.ended
+    expect(running.operation?.runBy).toContain('etcd-deploy snapshot restore')
+    await expect
+      .poll(async () => Object.keys((await status()).operation ?? { runBy: '' }), { timeout: 30_000 })
+      .not.toContain('runBy')
+
+    const revisions = /RESTIC_PASSWORD[^]*up to revision \d, and continues from revision 1\d{9}/
+    await expectEnd(site.run(['snapshot restore', ...replace]), 0, revisions)
+    await expectDone(site.run('backup now'))
+    expect((await status()).backups?.copied).toMatchObject({ host: 'node1' })
+    await expectDone(site.run(['down', '--yes']))
+    await hostOutput('node1', 'test ! -e /etc/etcd-backup')
+  },
+)

@@ -1,0 +1,61 @@
+import { existsSync } from 'node:fs'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { labReset, type NodeName } from '../../lab/lab.ts'
+import { expectHealthy } from '../support/cluster.ts'
+import { differing, servedSerials } from '../support/served-certificates.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { storeOf } from '../support/store.ts'
+import { expectDone, problemText } from '../support/run-events.ts'
+import { isIncluded } from '../support/is-included.ts'
+
+/** The library of Debian's package libfaketime sets the clock of a single process. */
+const library = '/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1'
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const at = (time: string) => ({ env: { LD_PRELOAD: library, FAKETIME: time } })
+
+describe.runIf(isIncluded('clocks') && existsSync(library))('a wrong clock of the controller', () => {
+  let site: Site
+
+  beforeAll(async () => {
+    await labReset(hosts)
+    site = await newSite({ nodes: hosts })
+  })
+
+  afterAll(() => site.remove())
+
+  test('of 400 days: the first up refuses to create a CA', async () => {
+    const run = await site.run('up', at('-400d'))
+    expect(run.code, run.stdout).toBe(3)
+    expect(problemText(run)).toMatch(/the controller's clock is 400 days behind the clocks of the hosts/)
+    expect(existsSync(site.pki)).toBe(false)
+    await expectDone(site.run('up'))
+  })
+
+  test.each(['-400d', '+400d'])('of %s: rotate-certs refuses to issue certificates', async (time) => {
+    const [before, { revision }] = [await servedSerials(hosts), await storeOf(site)]
+    for (const command of [['rotate-certs'], ['rotate-certs', '--ca']]) {
+      const run = await site.run(command, at(time))
+      expect(run.code, run.stdout).toBe(3)
+      expect(problemText(run)).toMatch(/the controller's clock is 400 days (behind|ahead of) the clocks of the hosts/)
+    }
+    expect((await storeOf(site)).revision).toBe(revision)
+    expect(differing(before, await servedSerials(hosts))).toEqual([])
+  })
+
+  test('of 400 days: --abort of a CA rotation works, because it needs no new certificate', async () => {
+    await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
+    await expectDone(site.run(['rotate-certs', '--ca', '--abort'], at('-400d')))
+    expect((await storeOf(site)).trusted).toEqual([1])
+  })
+
+  test.each(['-2d', '+2d'])("of %s: new certificates are valid from now, by the hosts' clocks", async (time) => {
+    await expectDone(site.run('rotate-certs', at(time)))
+    const store = await storeOf(site)
+    for (const host of hosts) {
+      const { notBefore, notAfter } = store.leaf(host, 'server')?.certificate ?? store.ca()
+      expect(notBefore.getTime()).toBeLessThan(Date.now())
+      expect((notAfter.getTime() - Date.now()) / 86_400_000).toBeCloseTo(365, 0)
+    }
+    await expectHealthy('node1')
+  })
+})

@@ -1,0 +1,217 @@
+import { readdirSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { readCertificates } from '../../../src/pki/certificate.ts'
+import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
+import type { Tls } from '../../instruments/grpc.ts'
+import { startRecorder } from '../../instruments/recorder.ts'
+import { hostOutput, killHost, labReset, startHost, type NodeName } from '../../lab/lab.ts'
+import { clientsWith, clientUrl, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
+import { expectHealthy, leadership } from '../support/cluster.ts'
+import { footprints } from '../support/footprint.ts'
+import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
+import { copyFolder, newSite, type Site } from '../support/site.ts'
+import { clientFile, storeOf, tlsOf } from '../support/store.ts'
+import { eventsOf, expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
+import { isIncluded } from '../support/is-included.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const begin = ['rotate-certs', '--ca']
+const isRotated = isIncluded('CA rotation under load')
+const included = isRotated || isIncluded('rotation with faults') || isIncluded('CA rotation aborted')
+let site: Site
+
+beforeAll(async () => {
+  if (!included) return
+  await labReset(hosts)
+  site = await newSite({ nodes: hosts, tls: { clients: { app: { cn: 'app' } } } })
+  await expectDone(site.run('up'))
+})
+
+afterAll(() => {
+  if (included) site.remove()
+})
+
+test.runIf(isIncluded('rotation with faults'))(
+  'if a host is down, the rotation names it, exits with 1 and changes nothing',
+  async () => {
+    const others: NodeName[] = ['node1', 'node2']
+    await killHost('node3')
+    onTestFinished(async () => {
+      await startHost('node3')
+      await expectHealthySoon()
+    })
+    const before = await footprints(others)
+    const run = await site.run(begin)
+    expect(run.code, run.stdout).toBe(1)
+    expect(problemText(run)).toMatch(/^node3$/m)
+    expect(await footprints(others)).toEqual(before)
+    expect((await storeOf(site)).authorities).toHaveLength(1)
+  },
+)
+
+test.runIf(isIncluded('CA rotation aborted'))(
+  '--abort at the first pause restores the old CA without downtime',
+  async () => {
+    const recorder = await startRecorder(clientsWith(hosts, await tlsOf(site, 'app')))
+    expect((await site.run(begin)).code).toBe(0)
+    const back = await site.run([...begin, '--abort'])
+    const report = await recorder.stop()
+    expect(back.code, back.stdout).toBe(0)
+    expectUnharmed(report, { longestGapMs: 2000 })
+    expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
+    await expectNothingUnfinished(site)
+  },
+)
+
+test.runIf(isIncluded('CA rotation aborted'))(
+  '--abort at the second pause restores the old CA after another pause for clients of the new CA',
+  async () => {
+    const old = await tlsOf(site, 'app')
+    const recorder = await startRecorder(clientsWith(hosts, old))
+    expect((await site.run(begin)).code).toBe(0)
+    recorder.use(clientsWith(hosts, { ...old, ca: clientFile(site, 'ca.crt') }))
+    expect((await site.run([...begin, '--continue'])).code).toBe(0)
+    recorder.use(clientsWith(hosts, clientFileTls(site)))
+    const back = await site.run([...begin, '--abort'])
+    expect(back.code, back.stdout).toBe(0)
+    expect(eventsOf(back, 'pause')).toHaveLength(1)
+    expect(stoppedMembers(back)).toEqual([])
+    recorder.use(clientsWith(hosts, clientFileTls(site)))
+    const end = await site.run([...begin, '--abort', '--continue'])
+    const report = await recorder.stop()
+    expect(end.code, end.stdout).toBe(0)
+    expectUnharmed(report, { longestGapMs: 2000 })
+    expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
+    await expectNothingUnfinished(site)
+    // Clients that never got the new CA can connect again.
+    await expectAccepted(hosts, old)
+  },
+)
+
+test.runIf(isRotated)(
+  'the rotation has three stages and two pauses, and clients lose nothing under load',
+  { timeout: 300_000 },
+  async () => {
+    const old = await tlsOf(site, 'app')
+    const { leader, term } = await leadership('node1')
+    const recorder = await startRecorder(clientsWith(hosts, old))
+
+    const first = await site.run(begin)
+    expect(first.code, first.stdout).toBe(0)
+    expect(stoppedMembers(first).toSorted()).toEqual(hosts)
+    expect(stoppedMembers(first).at(-1)).toBe(leader)
+    expect((await leadership('node1')).term).toBeLessThanOrEqual(term + 1)
+    const store = await storeOf(site)
+    expect(store.trusted).toHaveLength(2)
+    await expectAccepted(hosts, old)
+    expect(readCertificates(clientFile(site, 'ca.crt'))).toHaveLength(2)
+    expect(notesOf(first)).toContain(join(store.folder, 'clients', 'ca.crt'))
+    expectSnapshotKept(site)
+
+    await expectOthersRefused(site)
+    const [started, served] = [await startTimes(hosts), await servedSerials(hosts)]
+    const asked = await site.run(begin)
+    expect(asked.code, asked.stdout).toBe(0)
+    expect(eventsOf(asked, 'pause')).toHaveLength(1)
+    expect(notesOf(asked)).toMatch(/rotate-certs --ca --continue/)
+    expect((await storeOf(site)).authorities).toEqual(store.authorities)
+    expect(summaryOf(asked)).toMatchObject({ changed: [], restarted: [] })
+
+    const bundled = { ...old, ca: clientFile(site, 'ca.crt') }
+    recorder.use(clientsWith(hosts, bundled))
+    const second = await site.run([...begin, '--continue'])
+    expect(second.code, second.stdout).toBe(0)
+    expect(eventsOf(second, 'pause')).toHaveLength(1)
+    expect(await startTimes(hosts)).toEqual(started)
+    expect(differing(served, await servedSerials(hosts))).toHaveLength(2 * hosts.length)
+    await expectRefused(hosts, old, /self.signed|unable to (get|verify)|issuer/i)
+    await expectAccepted(hosts, bundled)
+    await expectAccepted(hosts, clientFileTls(site))
+    await expectEtcdctlTakes(clientFileTls(site))
+
+    recorder.use(clientsWith(hosts, clientFileTls(site)))
+    const elsewhere = await newSite({ nodes: hosts, from: site, tls: { clients: { app: { cn: 'app' } } } })
+    const now = await leadership('node1')
+    const third = await elsewhere.run([...begin, '--continue'])
+    const report = await recorder.stop()
+    expect(third.code, third.stdout).toBe(0)
+    expect(stoppedMembers(third).toSorted()).toEqual(hosts)
+    expect(stoppedMembers(third).at(-1)).toBe(now.leader)
+    expectUnharmed(report, { longestGapMs: 2000 })
+    await expectRefused(hosts, old, /./)
+    await expectRefused(hosts, bundled)
+    await expectAccepted(hosts, await tlsOf(elsewhere, 'app'))
+    // Clients that get this file from now on must not trust the previous CA.
+    expect(clientFile(elsewhere, 'ca.crt').match(/BEGIN CERTIFICATE/g)).toHaveLength(1)
+    await expectNothingUnfinished(elsewhere)
+
+    const overdue = await elsewhere.run([...begin, '--continue'])
+    expect(overdue.code, overdue.stdout).toBe(0)
+    expect(notesOf(overdue)).toMatch(/no CA rotation is unfinished: members trust only "/)
+    expect(summaryOf(overdue)).toMatchObject({ changed: [], restarted: [] })
+
+    const late = await site.run([...begin, '--continue'])
+    expect(late.code, late.stdout).toBe(3)
+    expect(problemText(late)).toMatch(/is an older copy/)
+    rmSync(site.folder, { recursive: true })
+    copyFolder(elsewhere.folder, site.folder)
+    elsewhere.remove()
+  },
+)
+
+test.runIf(isRotated)('a repetition of a completed rotation creates no second CA', async () => {
+  const before = await storeOf(site)
+  const run = await site.run(begin)
+  expect(run.code, run.stdout).toBe(0)
+  expect(notesOf(run)).toMatch(/younger than an hour/)
+  expect((await storeOf(site)).authorities).toEqual(before.authorities)
+})
+
+async function expectOthersRefused(where: Site): Promise<void> {
+  const before = await footprints(hosts)
+  for (const command of ['up', 'rotate-certs']) {
+    const refused = await where.run(command)
+    expect(refused.code, refused.stdout).toBe(3)
+    expect(problemText(refused)).toMatch(/finish it: etcd-deploy rotate-certs --ca --continue/)
+  }
+  expect(await footprints(hosts)).toEqual(before)
+  expect((await where.run('status')).stdout).toMatch(/rotate-certs --ca/)
+}
+
+async function expectNothingUnfinished(where: Site): Promise<void> {
+  const run = await where.run('up')
+  expect(run.code, run.stdout).toBe(0)
+  expect(summaryOf(run)).toMatchObject({ changed: [], restarted: [] })
+  await expectHealthy('node2')
+}
+
+/** etcd's check for a complete snapshot: a SHA-256 of 32 bytes follows pages of 512 bytes. */
+function expectSnapshotKept({ folder }: Site): void {
+  const kept = join(folder, '.etcd-deploy', 'snapshots')
+  const files = readdirSync(kept).filter((name) => name.endsWith('.db'))
+  expect(files.length).toBeGreaterThan(0)
+  for (const name of files) expect(statSync(join(kept, name)).size % 512).toBe(32)
+}
+
+async function expectHealthySoon(): Promise<void> {
+  const healthy = (): Promise<boolean> => expectHealthy('node1').then(() => true, () => false) // prettier-ignore
+  await expect.poll(healthy, { timeout: 30_000 }).toBe(true)
+}
+
+async function expectEtcdctlTakes({ ca, cert = '', key = '' }: Tls): Promise<void> {
+  const put = (path: string, text: string): Promise<string> => hostOutput('node1', `cat >${path}`, text)
+  await put('/tmp/ca.crt', ca)
+  await put('/tmp/app.crt', cert)
+  await put('/tmp/app.key', key)
+  const endpoints = hosts.map(clientUrl).join(',')
+  const files = '--cacert=/tmp/ca.crt --cert=/tmp/app.crt --key=/tmp/app.key'
+  expect(await hostOutput('node1', `/opt/etcd/bin/etcdctl --endpoints=${endpoints} ${files} put app was-here`)).toBe(
+    'OK\n',
+  )
+}
+
+function clientFileTls(where: Site): Required<Tls> {
+  const [ca, cert, key] = ['ca.crt', 'app.crt', 'app.key'].map((name) => clientFile(where, join('app', name)))
+  return { ca: ca ?? '', cert: cert ?? '', key: key ?? '' }
+}

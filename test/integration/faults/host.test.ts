@@ -1,0 +1,154 @@
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import type { Run } from '../../instruments/run-cli.ts'
+import { hostOutput, killHost, labReset, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
+import { startEtcdDeploy } from '../kill/started.ts'
+import { bootHost } from '../support/boot-host.ts'
+import { footprints } from '../support/footprint.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { message } from '../support/message.ts'
+import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { storeOf } from '../support/store.ts'
+import { eventsOf, problemsOf, problemText } from '../support/run-events.ts'
+import { isIncluded } from '../support/is-included.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const included = isIncluded('faults of hosts')
+
+afterAll(async () => {
+  if (included) await labReset(hosts)
+})
+
+describe.runIf(included)('in a running cluster', () => {
+  let site: Site
+  let changes = 0
+
+  beforeAll(async () => {
+    site = await newCluster(hosts)
+    site.edit({ ssh: { ...site.inventory.ssh, timeouts: { connect: '3s' } } })
+    await hostOutput('node1', 'etcdctl put kept through-it-all')
+    return () => site.remove()
+  })
+
+  test('if a host is switched off, up changes no member, and succeeds once the host is back', async () => {
+    await killHost('node3')
+    onTestFinished(() => bootHost('node3'))
+    const run = await expectUnchanged()
+    message('a host that is switched off', run)
+    await bootHost('node3')
+    await expectAll()
+  })
+
+  test('if a host is frozen, up changes no member, and succeeds once the host responds', async () => {
+    await pauseHost('node3')
+    onTestFinished(() => unpauseHost('node3').catch(() => {}))
+    const run = await expectUnchanged()
+    expect(run.seconds).toBeLessThan(20)
+    message('a frozen host', run)
+    await unpauseHost('node3')
+    await expectAll()
+  })
+
+  test('if a host freezes while its member restarts, up does not touch the others', { timeout: 300_000 }, async () => {
+    anotherSetting()
+    const controller = startEtcdDeploy(['up', '-i', site.file, '--json'], site.env)
+    const [, name] = await controller.printed(/"host":"(\w+)","what":"[^"]*","state":"stopping"/)
+    const frozen = name as NodeName
+    await pauseHost(frozen)
+    onTestFinished(() => unpauseHost(frozen).catch(() => {}))
+    const others = hosts.filter((host) => host !== frozen)
+    const before = await footprints(others)
+    const run = await controller.ended
+    expect(run.code, run.output).toBe(1)
+    expect(problemsOf(run)).toMatchObject([{ host: frozen, message: expect.stringContaining('was lost') }])
+    expect(await footprints(others)).toEqual(before)
+    expect(await hostOutput(others[0] ?? 'node1', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
+    message('a host that freezes while its member restarts', run)
+    await unpauseHost(frozen)
+    await expectAll()
+  })
+
+  /** Changes the settings of all members and expects `up` to refuse before the first change. */
+  async function expectUnchanged(): Promise<Run> {
+    anotherSetting()
+    const before = await footprints(['node1', 'node2'])
+    const run = await site.run('up')
+    expect(run.code, run.stdout).toBe(1)
+    expect(problemsOf(run).map(({ host }) => host)).toEqual(['node3'])
+    expect(eventsOf(run, 'change-begin')).toEqual([])
+    expect(await footprints(['node1', 'node2'])).toEqual(before)
+    return run
+  }
+
+  function anotherSetting(): void {
+    site.edit({ settings: { 'snapshot-count': 10_000 + ++changes } })
+  }
+
+  async function expectAll(): Promise<void> {
+    await expectRepaired(site)
+    for (const host of hosts) expect(await hostOutput(host, 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
+  }
+})
+
+describe.runIf(included)('in a new cluster', () => {
+  test('a host that loses power while it receives the binaries has no incomplete file', async () => {
+    const site = await freshSite()
+    // Limits the speed, so that the host can lose power during the transfer.
+    const slow = '/usr/local/sbin/gzip'
+    await hostOutput('node3', `printf '#!/bin/sh\\nsleep 60\\n' >${slow} && chmod 755 ${slow}`)
+    const running = site.run('up')
+    await until('node3', 'ls /opt/etcd/bin/.files.etcd-deploy.*/etcd')
+    await killHost('node3')
+    const run = await running
+    expect(run.code, run.stdout).toBe(1)
+    message('a host that loses power while it receives the binaries', run)
+    await bootHost('node3')
+    expect(await temporaryOn('node3')).not.toBe('')
+    expect(await hostOutput('node3', `rm ${slow}; ls /opt/etcd/bin`)).toBe('')
+    await expectRepaired(site)
+  })
+
+  test('up reports a host that loses power while its member starts', async () => {
+    const site = await freshSite()
+    const running = site.run('up')
+    await until('node3', 'pidof etcd')
+    await killHost('node3')
+    const run = await running
+    expect(run.code, run.stdout).toBe(1)
+    expect(problemText(run)).toMatch(/^node3\n/m)
+    message('a host that loses power while its member starts', run)
+    await bootHost('node3')
+    await expectRepaired(site)
+  })
+
+  test.each([
+    ['a clock that is a day behind', '1 day ago', 'node2'],
+    ['a clock that is a day ahead', '1 day', 'node1'],
+  ] as const)('%s: up warns, and issues certificates that are valid on all hosts', async (fault, shift, slow) => {
+    const fake = '/usr/local/sbin/date'
+    const site = await freshSite()
+    await hostOutput('node2', `printf '#!/bin/sh\\nexec /bin/date -d "${shift}" "$@"\\n' >${fake}; chmod 755 ${fake}`)
+    const run = await site.run('up')
+    expect(run.code, run.stdout).toBe(0)
+    const [warning] = eventsOf(run, 'warning')
+    expect(warning?.host).toBe('node2')
+    expect(warning?.message).toMatch(/its clock is at least 2[34] h \d+ min (behind|ahead of) that of node1, node3/)
+    message(fault, run)
+    const { certificate } = (await storeOf(site)).leaf('node1', 'peer') ?? {}
+    const slowest = Date.parse((await hostOutput(slow, 'date -Is')).trim())
+    expect(certificate?.notBefore.getTime()).toBeLessThan(slowest)
+    await hostOutput('node2', `rm ${fake}`)
+    await expectRepaired(site)
+  })
+
+  async function freshSite(): Promise<Site> {
+    await labReset(hosts)
+    const site = await newSite({ nodes: hosts })
+    onTestFinished(() => site.remove())
+    return site
+  }
+})
+
+async function until(host: NodeName, command: string): Promise<void> {
+  await hostOutput(host, `timeout 30 sh -c 'until ${command} >/dev/null 2>&1; do sleep 0.02; done'`)
+}

@@ -1,0 +1,124 @@
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { Architecture } from '../../../packaging/architectures.ts'
+import { writeTree } from '../../../packaging/tree.ts'
+import { programNow } from '../../gate/where-run.ts'
+import { docker } from '../../lab/docker.ts'
+import { hostOutput, labHost, labReset, onHost, stateFiles } from '../../lab/lab.ts'
+import { mustRun } from '../../lab/process.ts'
+import { unpackedPackages } from '../../lab/releases/unpacked.ts'
+import { prepareReleases } from '../../lab/releases/prepare.ts'
+
+/** The controller is a host without Node.js, on which the user may not write to the installation. */
+const controller = 'node2'
+const member = labHost('node1')
+const repository = join(import.meta.dirname, '../../..')
+const architecture = process.arch as Architecture
+const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-installed-'))
+const version = '3.6.16'
+
+const inventory = `import { readFileSync } from 'node:fs'
+import { defineInventory, type Inventory } from 'etcd-deploy'
+
+const nodes: Inventory['nodes'] = { node1: { address: readFileSync('/srv/address', 'utf8').trim() } }
+export default defineInventory({
+  cluster: 'installed',
+  version: '${version}',
+  nodes,
+  ssh: { user: 'deploy', key: process.env.KEY ?? '/srv/key', knownHosts: '/srv/known_hosts', agent: false, sudo: true },
+  binaries: { file: '/srv/etcd.tar.gz' },
+})
+`
+
+beforeAll(async () => {
+  await labReset([controller])
+  const { ready } = await prepareReleases()
+  const tarball = ready.find((each) => each.version === version)?.tarball ?? ''
+  await copyTo(tarball, '/srv/etcd.tar.gz')
+  await hostOutput(controller, 'cat >/srv/known_hosts', readFileSync(stateFiles.knownHosts, 'utf8'))
+  await hostOutput(controller, 'cat >/srv/key && chmod 600 /srv/key', readFileSync(stateFiles.key, 'utf8'))
+  await hostOutput(controller, 'cat >/srv/address', member.address)
+  expect((await onHost(controller, 'command -v node')).stdout).toBe('')
+})
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+async function copyTo(file: string, place: string): Promise<void> {
+  const { code, stderr } = await docker(['cp', file, `${labHost(controller).container}:${place}`])
+  expect(code, stderr).toBe(0)
+}
+
+/** Creates a cluster with the program at this path, as a user who owns only the inventory. */
+async function expectUp(program: string): Promise<void> {
+  await labReset(['node1'])
+  await hostOutput(controller, 'rm -rf /srv/site && mkdir /srv/site && cat >/srv/site/inventory.ts', inventory)
+  await hostOutput(controller, 'chown -R deploy: /srv/site /srv/key')
+  const run = (args: string) => onHost(controller, `cd /srv/site && runuser -u deploy -- ${program} ${args} 2>&1`)
+  const created = await run('up --yes')
+  expect(created.code, created.stdout).toBe(0)
+  const again = await run('status')
+  expect(again.code, again.stdout).toBe(0)
+}
+
+/** Returns a file that `npm run package` has written from the present program. */
+async function builtPackage(pattern: string): Promise<string | undefined> {
+  const [file] = globSync(join(repository, 'packages', pattern))
+  if (file === undefined) return undefined
+  return readFileSync(join(repository, 'packages/.program'), 'utf8') === (await programNow()) ? file : undefined
+}
+
+const unbuilt = 'packages/ has none of this program; build it first: npm run package'
+
+test('the directory tree of all packages runs from any place', async ({ skip }) => {
+  const node = join(repository, 'node_modules/node/node_modules', `node-linux-${architecture}`)
+  if (!existsSync(node)) return skip('npm has installed a Node.js for another system than Linux')
+  await mustRun('npm', ['pack', '--ignore-scripts', '--pack-destination', folder], { cwd: repository })
+  const [npmPackage = ''] = globSync(join(folder, '*.tgz'))
+  await writeTree(join(folder, 'tree'), { architecture, npmPackage, node })
+  await copyTo(join(folder, 'tree'), '/opt/any place')
+  await hostOutput(controller, 'chown -R root: "/opt/any place"')
+  await expectUp("'/opt/any place/bin/etcd-deploy'")
+})
+
+test('the tar.gz runs where it was unpacked', async ({ skip }) => {
+  const file = await builtPackage(`*-linux-${architecture}.tar.gz`)
+  if (file === undefined) return skip(unbuilt)
+  await copyTo(file, '/opt/packed.tar.gz')
+  await hostOutput(controller, 'mkdir /opt/unpacked && tar -xzf /opt/packed.tar.gz -C /opt/unpacked')
+  await expectUp('/opt/unpacked/*/bin/etcd-deploy')
+})
+
+test('the .deb installs the command', async ({ skip }) => {
+  const file = await builtPackage(`*_${architecture === 'x64' ? 'amd64' : 'arm64'}.deb`)
+  if (file === undefined) return skip(unbuilt)
+  await copyTo(file, '/opt/etcd-deploy.deb')
+  await hostOutput(controller, 'dpkg -i /opt/etcd-deploy.deb')
+  await expectUp('etcd-deploy')
+  await hostOutput(controller, 'dpkg -r etcd-deploy && ! test -e /usr/lib/etcd-deploy')
+})
+
+test('the .rpm installs the command', async ({ skip }) => {
+  const file = await builtPackage(`*.${architecture === 'x64' ? 'x86_64' : 'aarch64'}.rpm`)
+  if (file === undefined) return skip(unbuilt)
+  const libraries =
+    'librpm9 librpmio9 libpopt0 liblua5.3-0 libsqlite3-0 libarchive13 libxml2 libicu72 libmagic1 libelf1 libdw1 libgomp1'
+  const tools = await unpackedPackages('rpm', [
+    'rpm',
+    'rpm-common',
+    'librpmbuild9',
+    'librpmsign9',
+    'libfsverity0',
+    ...libraries.split(' '),
+  ])
+  if ('reason' in tools) return skip(`rpm: ${tools.reason}`)
+  await copyTo(tools.folder, '/opt/rpm')
+  await copyTo(file, '/opt/etcd-deploy.rpm')
+  const env = 'LD_LIBRARY_PATH=$(echo /opt/rpm/usr/lib/*-linux-gnu) RPM_CONFIGDIR=/opt/rpm/usr/lib/rpm'
+  // The host's own libraries are not in the database of rpm.
+  await hostOutput(
+    controller,
+    `${env} /opt/rpm/usr/bin/rpm -i --nodeps --dbpath /opt/rpm-database /opt/etcd-deploy.rpm`,
+  )
+  await expectUp('etcd-deploy')
+})

@@ -1,0 +1,108 @@
+import { readFileSync } from 'node:fs'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { initialSettings } from '../../../src/features/cluster/init/settings.ts'
+import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
+import { leadership } from '../support/cluster.ts'
+import { includedKinds, isIncluded } from '../support/is-included.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { changeRelease, statusOn, versionOn } from '../support/releases.ts'
+import { eventsOf, eventText, expectDone, notesOf, problemText, stoppedMembers } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const long = { timeout: 900_000 }
+const load = { writers: 2, rate: 0.1 }
+let server: ReleaseServer
+let site: Site
+
+beforeAll(async () => {
+  server = await startReleaseServer()
+})
+afterEach(async () => {
+  site.remove()
+  await labReset(hosts)
+})
+afterAll(() => server.close())
+
+async function begunWith(version: string): Promise<void> {
+  site = await newCluster(hosts, { version, settings: initialSettings(version), binaries: { mirror: server.mirror } })
+}
+
+async function refusalOf(...args: string[]): Promise<string> {
+  const before = readFileSync(site.file, 'utf8')
+  const run = await site.run(['upgrade', ...args, '--yes'])
+  expect(readFileSync(site.file, 'utf8')).toBe(before)
+  return `exit ${run.code}: ${problemText(run)}`
+}
+
+function environmentOn(host: NodeName): Promise<string> {
+  return hostOutput(host, 'cat /etc/etcd/etcd.env')
+}
+
+test.runIf(isIncluded('downgrade'))('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
+  await begunWith('3.7.3')
+  expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
+  site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
+  expect(await refusalOf('3.6.16')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
+  site.edit({ settings: initialSettings('3.7.3'), version: '3.6.16' })
+  expect(await refusalOf()).toMatch(/^exit 3: [^]*if the inventory is outdated/)
+  site.edit({ version: '3.7.3' })
+  for (const release of ['3.6.16', '3.5.30']) {
+    const { leader } = await leadership('node1')
+    const run = await changeRelease(site, release, load)
+    expect(notesOf(run)).toContain('snapshot saved')
+    expect(stoppedMembers(run).slice(2)).toEqual([leader])
+    expect(JSON.stringify(eventsOf(run, 'warning')).includes('GHSA-6vch-q96h-7gc3')).toBe(release === '3.5.30')
+  }
+  expect(await environmentOn('node2')).toMatch(/EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED=.?true/)
+  for (const command of ['status', 'plan', 'up'])
+    expect(await site.run(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('fixed in 3.5.33') })
+})
+
+const lower = { '3.6.16': '3.5.30', '3.7.3': '3.6.16' }
+const isCancelled = includedKinds('downgrade cancelled', Object.keys(lower))
+
+for (const [from, to] of Object.entries(lower))
+  test.runIf(isCancelled(from))(
+    `a downgrade from ${from} that fails at the last member is cancelled`,
+    long,
+    async () => {
+      await begunWith(from)
+      const leader = (await leadership('node1')).leader as NodeName
+      const condition = `ExecStartPre=/bin/sh -c '/opt/etcd/bin/etcd --version | grep -qF ${from}'`
+      const folder = '/etc/systemd/system/etcd.service.d'
+      await hostOutput(
+        leader,
+        `mkdir -p ${folder} && printf '%s\\n' '[Service]' "${condition}" >${folder}/only.conf && systemctl daemon-reload`,
+      )
+      const failed = await site.run(['upgrade', to, '--yes'], { timeoutMs: 300_000 })
+      expect(failed.code, eventText(failed)).toBe(1)
+      expect(problemText(failed)).toContain(`to roll back all members: etcd-deploy upgrade ${from}`)
+      for (const host of hosts) expect(await versionOn(host), host).toBe(host === leader ? from : to)
+      expect(await refusalOf('--abort')).toMatch(/^exit 3: [^]*or roll back/)
+
+      await changeRelease(site, from, load)
+      for (const host of hosts) {
+        expect(await statusOn(host)).toContain('"downgradeInfo":{}')
+        const stored = `"storageVersion":"${from.slice(0, 3)}.0"`
+        await vi.waitFor(async () => expect(await statusOn(host)).toContain(stored), { timeout: 30_000, interval: 500 })
+        expect(await environmentOn(host)).toMatch(/FEATURE_GATES=.*InitialCorruptCheck=true/)
+      }
+    },
+  )
+
+test.runIf(isIncluded('downgrade to 3.4'))('the refusal of 3.4 names a snapshot that restores it', long, async () => {
+  await begunWith('3.4.23')
+  await hostOutput('node1', 'etcdctl put written before')
+  const upgraded = await site.run(['upgrade', '3.5.16', '--yes'])
+  const [, file = 'no snapshot'] = /snapshot saved: (\S+)/.exec(notesOf(upgraded)) ?? []
+  await hostOutput('node1', 'etcdctl put written after')
+  const refusal = await refusalOf('3.4.23')
+  expect(refusal).toMatch(/^exit 3: /)
+  expect(refusal).toContain(`etcd-deploy snapshot restore --replace ${file}`)
+  site.edit({ version: '3.4.23' })
+  await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
+  expect(await versionOn('node2')).toBe('3.4.23')
+  expect(await hostOutput('node2', 'etcdctl get written --print-value-only')).toBe('before\n')
+})

@@ -1,0 +1,24 @@
+import { existsSync, mkdtempSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { makeDirectory } from '../../../src/base/make-directory.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'make-directory-'))
+
+it('creates missing parents too, and returns the first one', () => {
+  expect(makeDirectory(join(folder, 'a/b/c'), 0o700)).toBe(join(folder, 'a'))
+  expect(statSync(join(folder, 'a/b')).mode & 0o777).toBe(0o700)
+  expect(makeDirectory(join(folder, 'a/b/c'), 0o700)).toBeUndefined()
+})
+
+// Node's own function would never return here.
+it.runIf(existsSync('/proc/self'))('fails if the parent exists, but does not accept new entries', () => {
+  expect(() => makeDirectory('/proc/etcd-deploy/runs', 0o700)).toThrow('ENOENT')
+})
+
+it('fails if a file is in the way', () => {
+  writeFileSync(join(folder, 'file'), '')
+  expect(() => makeDirectory(join(folder, 'file'), 0o700)).toThrow('EEXIST')
+  expect(() => makeDirectory(join(folder, 'file/below'), 0o700)).toThrow('ENOTDIR')
+})

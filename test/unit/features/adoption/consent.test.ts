@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import { askForConsent, type ConsentOptions } from '../../../../src/features/adoption/consent.ts'
+import type { Difference } from '../../../../src/features/adoption/differences.ts'
+import type { RunEvent } from '../../../../src/engine/events.ts'
+import type { AskPerson } from '../../../../src/ui/ask.ts'
+import { minimal, resolved } from '../../inventory/samples.ts'
+
+const account: Difference = { member: 'node1', subject: 'account', now: 'root:root', after: 'etcd:etcd' }
+const sockets: Difference = { ...account, subject: 'client sockets', access: 'sockets' }
+
+test.each<[Difference, ConsentOptions, boolean, string[]]>([
+  [account, {}, false, ['table']],
+  [sockets, { allowAccessChanges: true }, false, ['table']],
+  [sockets, {}, true, ['table', '--allow-access-changes']],
+  [sockets, {}, false, ['table', '--allow-access-changes', 'exit code 3']],
+])(
+  'prints the table first, and asks only about access: %o, %o, answer %s',
+  async (difference, options, answer, expected) => {
+    const order: string[] = []
+    const emit = (event: RunEvent): void => void (event.type === 'note' && event.lines && order.push('table'))
+    const confirm: AskPerson['confirm'] = (_, flag) => Promise.resolve(order.push(flag) > 0 && answer)
+    const session = { cluster: resolved(minimal()), emit, ask: { confirm } as AskPerson }
+    await askForConsent(session, [difference], options, 'again').catch((error: unknown) =>
+      order.push(`exit code ${(error as { exitCode: number }).exitCode}`),
+    )
+    expect(order).toEqual(expected)
+  },
+)

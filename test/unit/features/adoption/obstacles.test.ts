@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest'
+import { obstaclesTo } from '../../../../src/features/adoption/obstacles.ts'
+import type { Survey, SurveyedMember } from '../../../../src/features/adoption/survey.ts'
+import { found, survey } from './samples.ts'
+
+function messages(of: Survey): string[] {
+  return obstaclesTo(of, new Date('2026-12-23T00:00:00Z')).map(({ message }) => message)
+}
+
+test('a cluster as guides leave it has none', () => {
+  expect(messages(survey(found(1), found(2), found(3)))).toEqual([])
+})
+
+test.each<[RegExp, SurveyedMember]>([
+  [/in a container/, found(1, {}, { starter: { kind: 'container' } })],
+  [/its data was deleted/, found(1, {}, { isDeleted: true, data: undefined })],
+  [/does not have its data directory/, found(1, {}, { data: undefined })],
+  [/ports 2379 and 4001/, found(1, { 'listen-client-urls': 'http://10.0.0.1:2379,http://10.0.0.1:4001' })],
+  [/auto-tls/, found(1, { 'auto-tls': 'true', 'listen-client-urls': 'https://10.0.0.1:2379' })],
+  [/TLS only for its peers/, found(1, { 'listen-peer-urls': 'https://10.0.0.1:2380' })],
+  [/certificates cannot be read/, found(1, { 'listen-peer-urls': 'https:', 'listen-client-urls': 'https:' })],
+  [/force-new-cluster/, found(1, { 'force-new-cluster': 'true' })],
+  [/its host is not known/, { ...found(1), etcd: undefined }],
+])('names the obstacle: %s', (expected, member) => {
+  expect(messages(survey(member, found(2)))).toEqual([expect.stringMatching(expected)])
+})
+
+test('members of two releases must finish their upgrade first', () => {
+  expect(messages(survey(found(1), found(2, {}, { version: '3.6.16' })))).toEqual(['the members run 3.5.21 and 3.6.16'])
+})
+
+test('keys of the v2 API prevent etcd 3.6 from starting, but not 3.5', () => {
+  const [old, current] = [survey(found(1)), survey(found(1, {}, { version: '3.6.16' }))]
+  expect(messages({ ...old, v2Keys: ['/a'] })).toEqual([])
+  expect(messages({ ...current, v2Keys: ['/a'] })).toHaveLength(1)
+})

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest'
+import { layoutOf } from '../../../../../src/etcd/layout.ts'
+import type { FileSeen } from '../../../../../src/observe/state.ts'
+import { removeBackupTimer } from '../../../../../src/features/backups/job/steps.ts'
+import { cluster, host } from '../../../observe/samples.ts'
+
+const of = cluster({
+  backup: { every: '6h', copyWith: ['cp', '{file}', '{secrets}/pw'], secrets: { pw: { env: 'PW' } } },
+})
+const at = layoutOf(of)
+const secret = `${at.backupSecrets}/pw`
+const file: FileSeen = { type: 'file', mode: 0o600, owner: 'root', group: 'root', size: 1, modifiedS: 0 }
+
+function removed(paths: string[], keepsSecrets: boolean): string[] {
+  const on = host(of, 'node1', { files: new Map(paths.map((path) => [path, file])) })
+  const want = { cluster: of, formation: { kind: 'bootstrap', token: '' } as const, members: new Map(), keepsSecrets }
+  const changes = removeBackupTimer.next(want, { hosts: new Map([['node1', on]]) })
+  return changes
+    .flatMap(({ script }) => script.args ?? [])
+    .flatMap((arg) => arg.split(' '))
+    .filter(Boolean)
+}
+
+test('a restore removes the job, and keeps its secrets', () => {
+  expect(removed([at.backupJob, secret], true)).toEqual([at.backupCache, at.backupJob])
+  expect(removed([secret], true)).toEqual([])
+})
+
+test('down removes the secrets, also those that an interrupted restore has left', () => {
+  expect(removed([at.backupJob, secret], false)).toContain(at.backupDir)
+  expect(removed([secret], false)).toContain(at.backupDir)
+})

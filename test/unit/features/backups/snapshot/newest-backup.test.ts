@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import { newestOf } from '../../../../../src/features/backups/snapshot/newest-backup.ts'
+import type { BackupJson } from '../../../../../src/features/backups/stored/read-backups.ts'
+import { backupAt } from '../samples.ts'
+
+function backup(clusterId: string, day: number, suspect: string | null = null): BackupJson {
+  return backupAt(`2026-12-${day}T00:00:00Z`, { clusterId, revision: day, suspect })
+}
+
+test('a suspect backup is skipped, and the user must name one if all are suspect', () => {
+  expect(newestOf([backup('a', 23, 'it differs'), backup('a', 22)], undefined).revision).toBe(22)
+  expect(() => newestOf([backup('a', 23, 'it differs')], undefined)).toThrow(expect.objectContaining({ exitCode: 3 }))
+})
+
+test('one cluster needs no choice', () => {
+  expect(newestOf([backup('a', 23), backup('a', 22)], undefined).revision).toBe(23)
+})
+
+test('with backups of several clusters the user chooses, because the newest may be of an empty one', () => {
+  const both = [backup('b', 23), backup('a', 22), backup('a', 21)]
+  expect(() => newestOf(both, undefined)).toThrow(expect.objectContaining({ exitCode: 2 }))
+  expect(() => newestOf(both, 'c')).toThrow(/no backup of a cluster with the ID c/)
+  expect(newestOf(both, 'A').revision).toBe(22)
+})
+
+test('without a backup, it refuses', () => {
+  expect(() => newestOf([], undefined)).toThrow(expect.objectContaining({ exitCode: 3 }))
+})

@@ -1,0 +1,23 @@
+import { expect, test, vi } from 'vitest'
+
+import { provePeers } from '../../../../src/features/certificates/verify-peers.ts'
+import { proveServed } from '../../../../src/features/certificates/verify-served.ts'
+import { proveCertificates } from '../../../../src/features/certificates/verify.ts'
+import { runStages } from '../../../../src/session/run-stages.ts'
+import type { Session } from '../../../../src/session/session.ts'
+import type { PkiStore } from '../../../../src/pki/store.ts'
+
+vi.mock('../../../../src/features/certificates/verify-served.ts')
+vi.mock('../../../../src/features/certificates/verify-peers.ts')
+vi.mock('../../../../src/session/run-stages.ts')
+
+test('a member that still serves its previous certificate at a pause is restarted as part of the paused operation', async () => {
+  const stale = [{ host: 'node1', use: 'server', serial: 'A1', wanted: 'B2' } as const]
+  vi.mocked(proveServed).mockResolvedValueOnce({ stale, notSeen: [] }).mockResolvedValue({ stale: [], notSeen: [] })
+  vi.mocked(provePeers).mockResolvedValue({ proved: 6, failed: [], notSeen: [] })
+  const session = { emit: () => {}, ask: { confirm: () => Promise.resolve(true) }, connections: new Map() }
+  await proveCertificates(session as unknown as Session, {}, {} as PkiStore, { operation: 'rotate-certs --ca' })
+  const [[restarting, , , running] = []] = vi.mocked(runStages).mock.calls
+  expect(restarting?.on).toEqual(new Set(['node1']))
+  expect(running).toEqual({ may: 'restart', isCertain: true, operation: 'rotate-certs --ca' })
+})

@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest'
+import { initialSettings } from '../../../../../src/features/cluster/init/settings.ts'
+import { checkSettings } from '../../../../../src/etcd/settings.ts'
+
+const atStart = { 'experimental-initial-corrupt-check': 'true' }
+const gates = { 'feature-gates': 'InitialCorruptCheck=true,CompactHashCheck=true' }
+
+test.each([
+  ['3.3.25', atStart],
+  ['3.5.4', atStart],
+  ['3.5.5', { ...atStart, 'experimental-compact-hash-check-enabled': 'true' }],
+  ['3.6.0', gates],
+  ['3.7.3', gates],
+])('a new inventory for %s has compaction and the corruption checks of this release', (version, checks) => {
+  const values = { 'auto-compaction-retention': '1h', ...checks }
+  expect(checkSettings(initialSettings(version), version)).toEqual({ values, problems: [], warnings: [] })
+})

@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest'
+import { withCurrentFields } from '../../../../../src/features/cluster/run/command.ts'
+import { playbookProblems } from '../../../../../src/features/cluster/run/validate-playbook.ts'
+
+const probe = { name: 'chrony', script: { text: ':' } }
+const next = () => []
+const playbookOf = (step: object) => ({
+  name: 'mine',
+  stages: [{ name: 'done', reached: () => true, steps: [{ name: 'files', next, ...step }] }],
+})
+
+test('converts the field names of the first release', () => {
+  const read = withCurrentFields(playbookOf({ look: probe, alone: true }))
+  expect(read).toMatchObject({ stages: [{ steps: [{ name: 'files', next, probe, barrier: true }] }] })
+  expect(playbookProblems(read)).toEqual([])
+})
+
+test.each([[playbookOf({ probe })], [undefined], [{ stages: 'none' }], [{ stages: [undefined, { steps: 3 }] }]])(
+  '%#: returns other values unchanged',
+  (exported) => {
+    expect(withCurrentFields(exported)).toBe(exported)
+  },
+)

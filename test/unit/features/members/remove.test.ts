@@ -1,0 +1,382 @@
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+
+import { memberRemove } from '../../../../src/features/members/remove.ts'
+import { beginOperation } from '../../../../src/session/operation/record.ts'
+import { start } from '../../../../src/features/cluster/start/command.ts'
+import { status } from '../../../../src/features/status/command.ts'
+import { up } from '../../../../src/features/cluster/up/command.ts'
+import {
+  operationText,
+  parseOperation,
+  readOperation,
+  writeOperation,
+  type OperationRecord,
+} from '../../../../src/engine/operation.ts'
+import { connectAll } from '../../../../src/host/connect.ts'
+import { loadInventory } from '../../../../src/inventory/load.ts'
+import type { Move } from '../../../../src/inventory/move.ts'
+import { createPki, openPki } from '../../../../src/pki/open.ts'
+import { leafRequest } from '../../pki/samples.ts'
+import { FakeCluster } from '../../cli/fake-cluster.ts'
+
+vi.mock('../../../../src/host/connect.ts')
+
+const node = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
+const inventory = (nodes: string): string => `export default {
+  cluster: 'prod',
+  version: '3.6.16',
+  tls: { mode: 'off' },
+  binaries: { installed: '/usr/bin' },
+  nodes: {
+${nodes}  },
+}
+`
+const [three, two] = [inventory(node(1) + node(2) + node(3)), inventory(node(1) + node(2))]
+let folder: string
+let file: string
+let fake: FakeCluster
+let stdout: string
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'member-remove-'))
+  vi.stubEnv('XDG_STATE_HOME', join(folder, 'state'))
+  stdout = ''
+  vi.spyOn(process.stdout, 'write').mockImplementation((text) => {
+    stdout += String(text)
+    return true
+  })
+  await writeInventory(three)
+  const cluster = await loadInventory(file, { connects: false })
+  fake = new FakeCluster(cluster)
+  vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
+  const pki = await createPki(
+    join(folder, 'pki'),
+    'prod',
+    { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 },
+    new Date(),
+  )
+  await pki.rememberFormed({ clusterId: 'cc', token: 't', formedAt: new Date() })
+})
+afterEach(() => {
+  vi.restoreAllMocks()
+  vi.unstubAllEnvs()
+})
+
+let files = 0
+
+/** Writes the inventory to a new file, because a process loads each module only once. */
+async function writeInventory(text: string): Promise<void> {
+  file = join(folder, `inventory${++files}.ts`)
+  writeFileSync(file, text)
+}
+
+async function remove(name: string, more: object = {}) {
+  stdout = ''
+  const done = fake.done.length
+  const code = await memberRemove(name, { inventory: file, json: true, yes: true, snapshot: false, ...more })
+  // The next command loads the edited inventory.
+  const left = readFileSync(file, 'utf8')
+  await writeInventory(left)
+  return { code, done: fake.done.slice(done), told: stdout }
+}
+
+const recordFile = (): string => join(folder, '.etcd-deploy', 'prod.operation.json')
+const pendingCleanups = async () => (await openPki(join(folder, 'pki'), 'prod'))?.left.map((left) => left.node.name)
+async function statusWarnings(): Promise<{ host: string | null; message: string }[]> {
+  stdout = ''
+  vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  await status({ inventory: file, json: true })
+  return (JSON.parse(stdout) as { warnings: { host: string | null; message: string }[] }).warnings
+}
+
+const clearing = ['node3: disable', 'node3: set aside', 'node3: remove files']
+
+test('removes the member, cleans up its host, and leaves no records', async () => {
+  const { code, done, told } = await remove('node3')
+  expect(code, told).toBe(0)
+  expect(done.filter((change) => !/write (etcdctl|operation)/.test(change))).toEqual([
+    'node1: remove node3',
+    ...clearing,
+  ])
+  expect(done).toContain('node2: write etcdctl')
+  expect(readFileSync(file, 'utf8')).toBe(two)
+  expect(existsSync(recordFile())).toBe(false)
+  expect(await pendingCleanups()).toEqual([])
+  // Nothing was written after the cleanup, not even an empty directory.
+  expect([...(fake.hosts.get('node3')?.files.keys() ?? [])]).toEqual(['/var/lib/etcd/member.2026-11-21T120000Z'])
+  expect(told).toContain('node3: its data was renamed to /var/lib/etcd/member.2026-11-21T120000Z')
+})
+
+test('succeeds for a removed member, but not for a name that never was a member', async () => {
+  fake.members = ['node1', 'node2']
+  await writeInventory(two)
+  const pki = await openPki(join(folder, 'pki'), 'prod')
+  await pki?.issue([{ ...leafRequest({ kind: 'peer' }), name: 'node3' }])
+  const gone = await remove('node3')
+  expect([gone.code, gone.done]).toEqual([0, []])
+  expect(gone.told).toContain('node3 is no longer a member')
+  const never = await remove('node22')
+  expect(never.code).toBe(2)
+  expect(never.told).toContain('did you mean node2?')
+})
+
+const interruptedChanges = ['node1: write operation.json', 'node1: remove node3', ...clearing, 'node1: write etcdctl']
+
+test.each(interruptedChanges)('the same command finishes after an interruption before "%s"', async (last) => {
+  fake.before = (change) => {
+    if (change === last) throw new Error('killed')
+  }
+  expect((await remove('node3')).code).toBe(1)
+  expect(readFileSync(file, 'utf8')).toBe(two)
+  expect(existsSync(recordFile())).toBe(true)
+  fake.before = () => {}
+  const { code, told } = await remove('node3')
+  expect(code, told).toBe(0)
+  expect(fake.members).toEqual(['node1', 'node2'])
+  expect(fake.done.filter((change) => change === 'node1: remove node3')).toHaveLength(1)
+  expect(fake.hosts.get('node3')).toMatchObject({ enabled: false, runs: false })
+  expect(existsSync(recordFile())).toBe(false)
+  expect(await pendingCleanups()).toEqual([])
+})
+
+test('--abort before the member has left restores the inventory, the hosts and pki/', async () => {
+  fake.before = (change) => {
+    if (change === 'node1: remove node3') throw new Error('killed')
+  }
+  await remove('node3')
+  expect([readFileSync(file, 'utf8'), await pendingCleanups()]).toEqual([two, ['node3']])
+  fake.before = () => {}
+  const { code, done, told } = await remove('node3', { abort: true })
+  expect(code, told).toBe(0)
+  expect(done).toEqual([])
+  expect(readFileSync(file, 'utf8')).toBe(three)
+  expect([existsSync(recordFile()), await pendingCleanups()]).toEqual([false, []])
+  expect([...fake.hosts.values()].filter(({ files: all }) => all.has(recordOnHost))).toEqual([])
+  expect((await remove('node3', { abort: true })).told).toContain('nothing to cancel')
+})
+
+test('--abort also deletes a record that remained on one host', async () => {
+  const args = { node: 'node3', id: 'a3' }
+  const operation = beginOperation({ name: 'member remove', args, finish: 'etcd-deploy member remove node3' })
+  const record = { type: 'regular file', text: operationText(operation), mode: 0o600, owner: 'root|root' } as const
+  fake.hosts.get('node2')?.files.set(recordOnHost, record)
+  const { code, told } = await remove('node3', { abort: true })
+  expect(code, told).toBe(0)
+  expect(fake.hosts.get('node2')?.files.has(recordOnHost)).toBe(false)
+  expect(readFileSync(file, 'utf8')).toBe(three)
+})
+
+test('once the member has left, --abort is refused and prints the command that finishes the removal', async () => {
+  fake.before = (change) => {
+    if (change === 'node3: disable') throw new Error('killed')
+  }
+  await remove('node3')
+  fake.before = () => {}
+  const { code, done, told } = await remove('node3', { abort: true })
+  expect([code, done]).toEqual([3, []])
+  expect(told).toContain('node3 has left the cluster')
+  expect(told).toContain('finish it: etcd-deploy member remove node3')
+  expect((await remove('node3')).code).toBe(0)
+})
+
+test('a removal that was recorded for another member does not edit the corrected inventory', async () => {
+  const mistaken = three.replace(node(3), '').replace('10.0.0.1', '10.0.0.3')
+  await writeInventory(mistaken)
+  // The host at node1's wrong address answers as node3.
+  const args = { node: 'node1', id: 'a3', host: (await loadInventory(file, { connects: false })).nodes[0] }
+  await writeOperation(
+    recordFile(),
+    beginOperation({ name: 'member remove', args, finish: 'etcd-deploy member remove node1' }),
+  )
+  await writeInventory(three)
+  const { code, done, told } = await remove('node1')
+  expect([code, done]).toEqual([3, []])
+  expect(told).toContain('but the inventory has it as node3')
+  expect(readFileSync(file, 'utf8')).toBe(three)
+  expect((await remove('node1', { abort: true })).code).toBe(0)
+  expect([readFileSync(file, 'utf8'), existsSync(recordFile()), fake.members.length]).toEqual([three, false, 3])
+})
+
+test('while a removal is unfinished, no other member can be removed', async () => {
+  fake.before = (change) => {
+    if (change === 'node1: remove node3') throw new Error('killed')
+  }
+  await remove('node3')
+  fake.before = () => {}
+  const { code, done } = await remove('node2')
+  expect([code, done]).toEqual([3, []])
+  // The removal may need a stopped member.
+  expect(await start({ inventory: file, json: true }), stdout).toBe(0)
+})
+
+/** A move to the address that the inventory already has, such as 10.0.0.3. */
+function moveOf(n: number): Move {
+  const at = (address: string) => ({
+    peer: { address, port: 2380, listen: address },
+    client: { address, port: 2379, listen: address, advertise: [address] },
+  })
+  return { node: `node${n}`, from: at(`10.0.1.${n}`), to: at(`10.0.0.${n}`) }
+}
+
+/** Writes the record of a paused operation to the controller and two hosts. The third host is dead. */
+async function pauseOperation(name: string, args: OperationRecord['args']): Promise<OperationRecord> {
+  const begun = beginOperation({ name, args, finish: `etcd-deploy ${name} --continue` })
+  const operation = { ...begun, told: ['members trust the old and the new CA'] }
+  await writeOperation(recordFile(), operation)
+  const record = { type: 'regular file', text: operationText(operation), mode: 0o600, owner: 'root|root' } as const
+  for (const host of ['node1', 'node2']) fake.hosts.get(host)?.files.set(recordOnHost, record)
+  Object.assign(fake.hosts.get('node3') ?? {}, { answers: false })
+  return operation
+}
+
+const recordOnHost = '/var/lib/etcd-deploy/etcd/operation.json'
+
+async function expectRecorded(operation: OperationRecord): Promise<void> {
+  expect(await readOperation(recordFile())).toEqual({ ...operation, onHosts: true })
+  for (const host of ['node1', 'node2'])
+    expect(parseOperation(fake.hosts.get(host)?.files.get(recordOnHost)?.text ?? '')).toEqual(operation)
+}
+
+test.each([
+  undefined,
+  'node1: write operation.json',
+  'node1: remove node3',
+  'node1: write etcdctl',
+  'node2: write operation.json',
+])('a removal that was interrupted before %s keeps the paused CA rotation', async (last) => {
+  const rotation = await pauseOperation('rotate-certs --ca', { from: 1, direction: 'forward' })
+  // Each host gets two records: that of the removal, and at the end that of the rotation again.
+  for (const nth of last?.includes('operation') === true ? [1, 2] : [1]) {
+    let seen = 0
+    fake.before = (change) => {
+      if (change === last && ++seen === nth) throw new Error('killed')
+    }
+    if (last !== undefined) expect((await remove('node3')).code).toBe(1)
+  }
+  fake.before = () => {}
+  const { code, told } = await remove('node3')
+  expect(code, told).toBe(0)
+  expect(told).toContain('rotate-certs --ca is still unfinished')
+  expect(fake.members).toEqual(['node1', 'node2'])
+  await expectRecorded(rotation)
+})
+
+test('removes one of several moving members, and leaves the files of the others to change-ip', async () => {
+  const change = await pauseOperation('change-ip', { moves: [moveOf(2), moveOf(3)] })
+  const { code, done, told } = await remove('node3')
+  expect(code, told).toBe(0)
+  expect(done.filter((each) => !each.includes('operation'))).toEqual(['node1: remove node3'])
+  await expectRecorded({ ...change, args: { moves: [moveOf(2)] } })
+})
+
+test.each([
+  ['member add', { node: 'node3' }],
+  ['member replace', { node: 'node3', id: 'a3', moves: [] }],
+  ['change-ip', { moves: [moveOf(3)] }],
+])('cancels an unfinished %s of a member whose host is dead', async (name, args) => {
+  const operation = beginOperation({ name, args, finish: `etcd-deploy ${name}` })
+  await writeOperation(recordFile(), operation)
+  const record = { type: 'regular file', text: operationText(operation), mode: 0o600, owner: 'root|root' } as const
+  fake.hosts.get('node1')?.files.set('/var/lib/etcd-deploy/etcd/operation.json', record)
+  Object.assign(fake.hosts.get('node3') ?? {}, { answers: false })
+  const other = await remove('node2')
+  expect([other.code, other.done], other.told).toEqual([3, []])
+  const { code, told } = await remove('node3')
+  expect(code, told).toBe(0)
+  expect(fake.members).toEqual(['node1', 'node2'])
+  expect(existsSync(recordFile())).toBe(false)
+  expect([...(fake.hosts.get('node1')?.files.keys() ?? [])].join()).not.toContain('operation.json')
+})
+
+test('removes a member whose host is unreachable, and cleans up the host later', async () => {
+  const host = fake.hosts.get('node3') ?? expect.fail()
+  host.answers = false
+  const first = await remove('node3')
+  expect(first.code, first.told).toBe(0)
+  expect(first.told).toContain('systemctl disable --now etcd')
+  expect(fake.members).toEqual(['node1', 'node2'])
+  expect(existsSync(recordFile())).toBe(false)
+  expect(await pendingCleanups()).toEqual(['node3'])
+  expect(await statusWarnings()).toContainEqual(
+    expect.objectContaining({ host: 'node3', message: expect.stringContaining('its host still needs a cleanup') }),
+  )
+  const still = await remove('node3')
+  expect([still.code, still.done], still.told).toEqual([1, []])
+  expect(existsSync(recordFile())).toBe(false)
+  host.answers = true
+  const again = await remove('node3', { yes: undefined })
+  expect(again.code, again.told).toBe(0)
+  expect(again.done.filter((change) => change.startsWith('node3'))).toEqual(clearing)
+  expect(await pendingCleanups()).toEqual([])
+  expect((await statusWarnings()).filter(({ host: of }) => of === 'node3')).toEqual([])
+})
+
+test('removes a member that is no longer in the inventory, but cannot clean up its host', async () => {
+  await writeInventory(two)
+  expect((await remove('node3', { yes: undefined })).code).toBe(3)
+  expect(fake.members).toContain('node3')
+  expect(existsSync(recordFile())).toBe(false)
+  const { code, done, told } = await remove('node3')
+  expect(code, told).toBe(0)
+  expect(fake.members).toEqual(['node1', 'node2'])
+  expect(done.filter((change) => change.startsWith('node3'))).toEqual([])
+  expect(told).toContain('the inventory does not have its host')
+  expect(await pendingCleanups()).toEqual([])
+})
+
+test('if code creates the nodes, the operation stays open until the user has edited the inventory', async () => {
+  const nodes = `const nodes = Object.fromEntries([1, 2, 3].map((n) => ['node' + n, { address: '10.0.0.' + n }]))\n`
+  await writeInventory(nodes + three.replace(/nodes: \{[^]*?\n {2}\},/, 'nodes,'))
+  const { code, told } = await remove('node3')
+  expect(code, told).toBe(0)
+  expect(told).toContain('delete nodes.node3 from it')
+  expect(fake.members).toEqual(['node1', 'node2'])
+  expect(existsSync(recordFile())).toBe(true)
+  await writeInventory(two)
+  const again = await remove('node3')
+  expect(again.code, again.told).toBe(0)
+  expect(existsSync(recordFile())).toBe(false)
+})
+
+test('refuses to remove the last member, or one that the quorum needs, before it writes anything', async () => {
+  Object.assign(fake.hosts.get('node2') ?? {}, { runs: false })
+  const few = await remove('node1')
+  expect([few.code, few.done]).toEqual([3, []])
+  expect(few.told).toContain('the others must have 2 healthy, 1 are (not healthy: node2)')
+  expect(readFileSync(file, 'utf8')).toBe(three)
+  expect(await pendingCleanups()).toEqual([])
+  fake.members = ['node1']
+  await writeInventory(inventory(node(1)))
+  const last = await remove('node1')
+  expect([last.code, last.done]).toEqual([3, []])
+  expect(last.told).toContain('etcd-deploy down')
+})
+
+test('refuses while another controller holds the lock, before it writes anything', async () => {
+  fake.heldBy = 'ana@laptop, etcd-deploy up, since 12:04'
+  const { code, done, told } = await remove('node3')
+  expect([code, done]).toEqual([3, []])
+  expect(told).toContain('held by ana@laptop')
+  expect(readFileSync(file, 'utf8')).toBe(three)
+  expect(existsSync(recordFile())).toBe(false)
+})
+
+test('up prints the order of removals and additions; a member without a node counts as unhealthy', async () => {
+  await writeInventory(inventory(node(1) + node(4)))
+  fake.hosts.set('node4', { files: new Map(), runs: false, enabled: false, answers: true })
+  expect(await up({ inventory: file, json: true })).toBe(3)
+  expect(stdout).toMatch(/member remove node2[^]*member remove node3[^]*member add node4/)
+  const blind = await remove('node2')
+  expect([blind.code, blind.done]).toEqual([3, []])
+  expect(blind.told).toContain('the health of node3 is unknown: add it to the inventory until it is removed')
+  await writeInventory(inventory(node(1) + node(3) + node(4)))
+  for (const name of ['node2', 'node3']) {
+    const { code, told } = await remove(name)
+    expect(code, told).toBe(0)
+  }
+  expect(fake.members).toEqual(['node1'])
+  expect(readFileSync(file, 'utf8')).toBe(inventory(node(1) + node(4)))
+})

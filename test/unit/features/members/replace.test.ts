@@ -1,0 +1,130 @@
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+
+import { memberReplace, warnOfOldHost } from '../../../../src/features/members/replace.ts'
+import { beginOperation } from '../../../../src/session/operation/record.ts'
+import type { RunEvent } from '../../../../src/engine/events.ts'
+import { operationText, writeOperation } from '../../../../src/engine/operation.ts'
+import { connectAll } from '../../../../src/host/connect.ts'
+import { loadInventory } from '../../../../src/inventory/load.ts'
+import { wished } from '../../../../src/inventory/move.ts'
+import { host } from '../../observe/samples.ts'
+import { FakeCluster } from '../../cli/fake-cluster.ts'
+
+vi.mock('../../../../src/host/connect.ts')
+
+const inventory = `export default {
+  cluster: 'prod',
+  version: '3.6.16',
+  tls: { mode: 'off' },
+  binaries: { installed: '/usr/bin' },
+  nodes: {
+    node1: { address: '10.0.0.1' },
+    node2: { address: '10.0.0.2' },
+    node3: { address: '10.0.0.3' },
+  },
+}
+`
+let folder: string
+let file: string
+let fake: FakeCluster
+let stdout: string
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'member-replace-'))
+  vi.stubEnv('XDG_STATE_HOME', join(folder, 'state'))
+  stdout = ''
+  vi.spyOn(process.stdout, 'write').mockImplementation((text) => {
+    stdout += String(text)
+    return true
+  })
+  file = join(folder, 'inventory.ts')
+  writeFileSync(file, inventory)
+  fake = new FakeCluster(await loadInventory(file, { connects: false }))
+  vi.mocked(connectAll).mockImplementation(async (targets) => fake.connections(targets.keys()))
+})
+afterEach(() => {
+  vi.restoreAllMocks()
+  vi.unstubAllEnvs()
+})
+
+async function replace(name: string, more: object = {}): Promise<number> {
+  stdout = ''
+  return memberReplace(name, { inventory: file, json: true, yes: true, snapshot: false, ...more })
+}
+
+/** Neither on the hosts nor in the inventory. */
+function expectNothingWritten(): void {
+  expect(fake.done).toEqual([])
+  expect(fake.members).toContain('node3')
+  expect(readFileSync(file, 'utf8')).toBe(inventory)
+}
+
+test('refuses an unreachable new host before it writes anything', async () => {
+  fake.hosts.get('node3')!.answers = false
+  expect(await replace('node3', { with: '10.0.0.9' })).toBe(1)
+  expect(stdout).toMatch(/"host":"node3"[^\n]*cannot be reached|cannot be reached[^\n]*"host":"node3"/)
+  expect(stdout).toContain('10.0.0.9')
+  expectNothingWritten()
+  expect(existsSync(recordFile())).toBe(false)
+})
+
+test('refuses the host of another member or cluster before it writes anything', async () => {
+  expect(await replace('node3', { with: '10.0.0.2' })).toBe(3)
+  expect(stdout).toContain('10.0.0.2 port 2380 belongs to node2')
+  expectNothingWritten()
+  const unit = fake.hosts.get('node3')!.files.get('/etc/systemd/system/etcd.service')!
+  unit.text = '# Managed by etcd-deploy for cluster other; x\n'
+  expect(await replace('node3', { with: '10.0.0.9' })).toBe(3)
+  expect(stdout).toContain('etcd.service belongs to cluster other')
+  expectNothingWritten()
+})
+
+test.each([
+  ['continues during a paused CA rotation', 'rotate-certs --ca', 1, 'cannot be reached'],
+  ['refuses while tls enable is unfinished', 'tls enable', 3, 'is unfinished'],
+])('%s', async (_, name, code, message) => {
+  const operation = beginOperation({ name, args: { from: 1 }, finish: `etcd-deploy ${name} --continue` })
+  await writeOperation(recordFile(), operation)
+  const record = { type: 'regular file', text: operationText(operation), mode: 0o600, owner: 'root|root' } as const
+  fake.hosts.get('node1')!.files.set('/var/lib/etcd-deploy/etcd/operation.json', record)
+  fake.hosts.get('node3')!.answers = false
+  // The new host does not answer.
+  expect(await replace('node3', { with: '10.0.0.9' }), stdout).toBe(code)
+  expect(stdout).toContain(message)
+  expectNothingWritten()
+})
+
+test('refuses to resume a replacement with another address', async () => {
+  const from = (await loadInventory(file, { connects: false })).nodes[2]!
+  const move = { node: 'node3', from, to: wished(from, { node: 'node3', address: '10.0.0.9' }) }
+  const finish = 'etcd-deploy member replace node3'
+  const operation = beginOperation({ name: 'member replace', args: { node: 'node3', id: 'a3', moves: [move] }, finish })
+  await writeOperation(recordFile(), operation)
+  expect(await replace('node3', { with: '10.0.0.8' })).toBe(3)
+  expect(stdout).toContain('node3 is already being replaced, at 10.0.0.9')
+  expectNothingWritten()
+})
+
+test('prints how to clean up the old host, unless the new one is the same', async () => {
+  const cluster = await loadInventory(file, { connects: false })
+  const from = cluster.nodes[2]!
+  const moves = [{ node: 'node3', from, to: wished(from, { node: 'node3', address: '10.0.0.9' }) }]
+  const eventsWith = (...addresses: string[]): RunEvent[] => {
+    const events: RunEvent[] = []
+    const on = host(cluster, 'node3', { addresses: addresses.map((address) => ({ address, device: 'eth0' })) })
+    warnOfOldHost({ cluster, emit: (event) => events.push(event) }, moves, { hosts: new Map([['node3', on]]) })
+    return events
+  }
+  expect(eventsWith('10.0.0.9')).toMatchObject([
+    {
+      message: expect.stringContaining('its old host, 10.0.0.3,'),
+      next: expect.arrayContaining([expect.stringContaining('systemctl disable --now etcd')]),
+    },
+  ])
+  expect(eventsWith('10.0.0.9', '10.0.0.3')).toEqual([])
+})
+
+const recordFile = (): string => join(folder, '.etcd-deploy', 'prod.operation.json')

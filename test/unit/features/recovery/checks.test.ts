@@ -1,0 +1,132 @@
+import { expect, test } from 'vitest'
+import {
+  checkNoLeader,
+  checkQuorumIsLost,
+  checkSameRecovery,
+  checkStillStopped,
+} from '../../../../src/features/recovery/checks.ts'
+import type { Problem } from '../../../../src/engine/problem.ts'
+import { DeployError } from '../../../../src/base/errors.ts'
+import type { FileSeen, HostSeen, ObservedState, ReachedHost } from '../../../../src/observe/state.ts'
+import { checkClusterId } from '../../../../src/preflight/data/other-cluster.ts'
+import { beginOperation } from '../../../../src/session/operation/record.ts'
+import { checkGoneNames, checkSilent, checkStillConnected } from '../../../../src/features/backups/restore/gone.ts'
+import { missingMembers, namesOf, oldMembers } from '../../../../src/features/backups/restore/members.ts'
+import { remainderOf } from '../../../../src/features/backups/restore/old-cluster.ts'
+import { isUntouched } from '../../../../src/features/backups/restore/recorded.ts'
+import { away, cluster, etcd, host, stopped } from '../../observe/samples.ts'
+
+const of = cluster()
+const directory: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 }
+const files = new Map(['', '/snap', '/wal'].map((below) => [`/var/lib/etcd/member${below}`, directory]))
+const withData = (unit: Partial<ReachedHost['unit']> = {}): ReachedHost => ({ ...stopped(of, 'node1', unit), files })
+const empty = stopped(of, 'node1')
+const ofAnother = { ...withData(), logIds: { clusterId: 'dd', memberId: 'a1' } }
+
+function seen(node1: HostSeen, node2 = away, node3 = away): ObservedState {
+  return { hosts: new Map(Object.entries({ node1, node2, node3 })) }
+}
+
+function unhealthy(status: Parameters<typeof etcd>[3]): ReachedHost {
+  return host(of, 'node1', { etcd: etcd(of, 'node1', { healthy: false }, status) })
+}
+
+function text(problems: Problem[]): string {
+  return problems.map(({ error }) => error.message).join('\n') || 'accepted'
+}
+
+test.each<[string, HostSeen, string]>([
+  ['serves', host(of, 'node1'), 'sees a leader'],
+  ['has a leader, but fails reads', unhealthy({}), 'sees a leader'],
+  ['has no leader', unhealthy({ leader: undefined }), 'accepted'],
+  ['is a learner', unhealthy({ isLearner: true }), 'unknown whether'],
+  ['hangs', host(of, 'node1', { etcd: undefined }), 'unknown whether'],
+  ['waits for its peers', withData({ active: 'activating' }), 'accepted'],
+])('the check for a leader, with a survivor that %s', (_, on, result) => {
+  expect(text(checkNoLeader(of, seen(on)))).toContain(result)
+})
+
+test.each<[string, HostSeen, number, string]>([
+  ['is stopped', withData(), 3, 'enough members'],
+  ['is stopped, of four members', withData(), 4, 'accepted'],
+  ['has no data', empty, 3, 'accepted'],
+  ['keeps crashing', withData({ active: 'activating', sub: 'auto-restart' }), 3, 'accepted'],
+])('the check for a majority, with a second member that %s', (_, second, total, result) => {
+  expect(text(checkQuorumIsLost(of, total, seen(withData(), second)))).toContain(result)
+})
+
+test('a learner does not count for the majority', () => {
+  const answer = etcd(of, 'node1')
+  const members = answer.members!.map((member) => ({ ...member, isLearner: member.name === 'node2' }))
+  expect(text(checkQuorumIsLost(of, 3, seen({ ...withData(), etcd: { ...answer, members } }, withData())))).toBe(
+    'accepted',
+  )
+})
+
+test('a host that refuses the login is not gone', () => {
+  const refusing: HostSeen = { kind: 'unreachable', error: new DeployError({ message: 'login failed' }) }
+  expect(text(checkSilent(of, seen(empty, refusing)))).toBe('login failed')
+})
+
+test('--gone accepts only missing hosts', () => {
+  expect(text(checkGoneNames(['node1', 'node2', 'node9'], of.nodes.slice(1), of))).toBe(
+    '--gone node1: this host answers\n--gone node9: the cluster has no such member',
+  )
+})
+
+test('data is not renamed if it belongs to another cluster, or if its member has found a quorum again', () => {
+  expect(checkClusterId(seen(withData(), ofAnother), 'cc')).toMatchObject([{ error: { host: 'node2' } }])
+  expect(checkStillStopped(seen(withData(), host(of, 'node2')), ['node1', 'node2'])).toMatchObject([
+    { error: { host: 'node2' } },
+  ])
+})
+
+test('members are missing also if the inventory and pki/ no longer have them', () => {
+  const alone = { ...of, nodes: of.nodes.slice(0, 1) }
+  const state = seen(unhealthy({}))
+  expect(namesOf(missingMembers(alone, oldMembers(alone, of.nodes.slice(0, 2), state), state))).toEqual([
+    'node2',
+    'node3',
+  ])
+})
+
+test.each<[string, HostSeen, boolean]>([
+  ['has its old data', withData(), true],
+  ['has renamed its data', empty, false],
+  ['has the data of the new cluster', ofAnother, false],
+  ['does not answer', away, false],
+])('whether the source may be chosen again if a survivor %s', (_, second, result) => {
+  expect(isUntouched(of, { survivors: ['node1', 'node2'], clusterId: 'cc' }, seen(withData(), second))).toBe(result)
+})
+
+test.each<[string | undefined, boolean, string]>([
+  [undefined, false, 'accepted'],
+  [undefined, true, 'inventory have changed'],
+  ['node2', false, 'begun with the data of node1'],
+])('a resumed run with other members: --from %s, old cluster ended: %s', (from, hasEnded, result) => {
+  const source = { label: 'node1', file: '/a.db', sha256: '', revision: 2 }
+  const recorded = { clusterId: 'cc', gone: [], survivors: [], members: 'others', source }
+  expect(text(checkSameRecovery(of, recorded, { from, hasEnded, left: 3 }))).toContain(result)
+})
+
+test('only a CA rotation continues after a recovery', () => {
+  const rotation = beginOperation({ name: 'rotate-certs --ca', args: {}, finish: '' })
+  const addition = { ...rotation, name: 'member add' }
+  expect([rotation, addition, { ...addition, suspended: rotation }].map(remainderOf)).toEqual([
+    rotation,
+    'nothing',
+    rotation,
+  ])
+})
+
+test.each(['recover', 'snapshot restore', 'snapshot restore --replace'])('no restore ends an unfinished %s', (name) => {
+  expect(remainderOf(beginOperation({ name, args: {}, finish: '' }))).toBe('in the way')
+})
+
+test.each<[string, ObservedState, number, string]>([
+  ['a minority serves', seen(host(of, 'node1')), 1, 'only 1 of its 3 voters'],
+  ['a majority serves', seen(host(of, 'node1'), host(of, 'node2')), 2, 'accepted'],
+  ['no member serves', seen(unhealthy({ leader: undefined })), 1, 'accepted'],
+])('the check of gone members, if %s', (_, state, left, result) => {
+  expect(text(checkStillConnected(of, state, of.nodes.slice(left)))).toContain(result)
+})

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest'
+import { chooseSource, noChoice, type Source } from '../../../../src/features/recovery/choose.ts'
+
+function source(name: string, revision: number | undefined, parts: Partial<Source> = {}): Source {
+  return { kind: name === 'backup' ? 'backup' : 'survivor', name, label: name, revision, keys: 5, ...parts }
+}
+
+const damaged = source('node1', undefined, { doubt: 'its database cannot be read' })
+const earlier = source('backup', 99, { isOfOtherCluster: true })
+
+test.each<[string, Source[], string | undefined, string]>([
+  ['the highest revision wins', [source('node1', 9), source('node2', 10)], undefined, 'node2'],
+  ['a backup wins against an outdated survivor', [source('node1', 9), source('backup', 10)], undefined, 'backup'],
+  ['a survivor wins against an equal backup', [source('backup', 9), source('node1', 9)], undefined, 'node1'],
+  ['a backup of an earlier cluster never wins', [earlier, source('node1', 9)], undefined, 'node1'],
+  ['--from selects such a backup', [earlier, source('node1', 9)], 'backup', 'backup'],
+  ['--from selects older data', [source('node1', 9), source('node2', 10)], 'node1', 'node1'],
+  ['--from ignores a damaged survivor', [damaged, source('backup', 3)], 'backup', 'backup'],
+])('%s', (_, sources, from, name) => {
+  expect(chooseSource(sources, from, 'recover').name).toBe(name)
+})
+
+test.each<[string, Source[], string | undefined, RegExp]>([
+  ['a damaged survivor may have newer data', [damaged, source('backup', 3)], undefined, /node1 may be damaged/],
+  ['survivors have diverged', [source('node1', 9), source('node2', 9, { keys: 4 })], undefined, /different keys/],
+  ['a value differs', [source('node1', 9, { sum: 1 }), source('node2', 9, { sum: 2 })], undefined, /or values/],
+  ['nothing is readable', [damaged], undefined, /survivors cannot be read/],
+  ['the named source is unreadable', [damaged, source('backup', 3)], 'node1', /node1 cannot be read/],
+])('no source is chosen if %s', (_, sources, from, message) => {
+  expect(() => chooseSource(sources, from, 'recover')).toThrow(message)
+})
+
+test('the refusal has a command for each readable source, the newest first', () => {
+  const { next } = noChoice('', [damaged, source('backup', 3), source('node2', 8)], 'recover')
+  expect(next.map((line) => line.split('recover --from ')[1])).toEqual(['node2', 'backup', 'FILE'])
+})

@@ -1,0 +1,74 @@
+import { describe, expect, test } from 'vitest'
+import { statusOf } from '../../../../src/features/status/evaluate.ts'
+import { recordedVoters } from '../../../../src/features/status/recorded-voters.ts'
+import type { StatusReading } from '../../../../src/features/status/reading.ts'
+import type { ReachedHost } from '../../../../src/observe/state.ts'
+import { decideFormation } from '../../../../src/preflight/bootstrap-state.ts'
+import { lostQuorumProblems } from '../../../../src/preflight/lost-host.ts'
+import { noColors } from '../../../../src/ui/colors.ts'
+import { statusText } from '../../../../src/features/status/text/status-text.ts'
+import { away, cluster, etcd, host, reading, stopped } from '../../observe/samples.ts'
+
+const three = cluster()
+const text = (of: StatusReading): string => statusText(statusOf(of), { colors: noColors, columns: 200 })
+
+function unused(name: string): ReachedHost {
+  return { ...stopped(three, name, { loaded: false }), formed: undefined, files: new Map(), dataEntries: [] }
+}
+
+describe('without quorum, and with a new host in the inventory', () => {
+  const members = three.nodes.slice(0, 2)
+  const node1 = host(three, 'node1', {
+    etcd: etcd(three, 'node1', { healthy: false, members: undefined }, { leader: undefined }),
+  })
+  const lost = reading({ node1, node2: away, node3: unused('node3') })
+  const voters = recordedVoters(three, members, lost.seen)
+
+  test('only the members in pki/ count', () => {
+    const shown = text({ ...lost, recordedVoters: voters })
+    expect(shown).toContain('quorum is lost: 2 of 2 needed, 0 healthy')
+    expect(shown).toContain('node3: absent: it is no member yet')
+    expect(lostQuorumProblems(three, lost.seen, voters)[0]?.error.next.join()).toContain('recover --gone node2')
+  })
+
+  test('a member that the inventory lacks still counts', () => {
+    const edited = { ...three, nodes: three.nodes.filter(({ name }) => name !== 'node2') }
+    const of = reading({ node1, node3: unused('node3') }, { cluster: edited })
+    expect(statusOf({ ...of, recordedVoters: recordedVoters(edited, members, of.seen) }).quorum.voters).toBe(2)
+  })
+
+  test('a host with traces of a member counts, as pki/ may be old', () => {
+    const { seen } = reading({ node1, node2: away, node3: stopped(three, 'node3') })
+    expect(recordedVoters(three, members, seen)).toEqual(['node1', 'node2', 'node3'])
+  })
+
+  test.each([
+    [members, /no member yet/],
+    [three.nodes, /data is gone/],
+  ])('up refuses the empty host: %#', (recorded, message) => {
+    const decided = decideFormation(three, lost.seen, { clusterId: 'cc', token: 't', members: recorded }, 'fresh')
+    const refused = 'refused' in decided ? decided.refused : []
+    expect(refused.find(({ error }) => error.host === 'node3')?.error.message).toMatch(message)
+  })
+})
+
+describe('during a restore', () => {
+  const name = 'snapshot restore --replace'
+  const operation = { name, args: {}, finish: `etcd-deploy ${name} a.db`, since: '', controller: '', told: [] }
+  const changes = [{ host: 'node1', what: 'install', why: 'missing' }]
+  const ended = reading(
+    { node1: unused('node1'), node2: unused('node2'), node3: unused('node3') },
+    { operation, drift: { kind: 'seen', changes, refused: [] } },
+  )
+
+  test('that was killed, the only advice is to finish it', () => {
+    expect(text(ended)).toMatch(/^✖ prod: no member runs, as snapshot restore --replace is unfinished\n[^]*finish it/)
+    expect(text(ended)).not.toMatch(/\bup\b|--abort/)
+  })
+
+  test('that still runs, the only advice is to wait', () => {
+    const shown = text({ ...ended, runBy: 'ann@laptop' })
+    expect(shown).toMatch(/operation in progress[^]*wait until this run has ended: ann@laptop/)
+    expect(shown).not.toMatch(/unfinished|finish it|cancel/)
+  })
+})

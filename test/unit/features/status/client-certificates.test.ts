@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest'
+import { clientCertificates } from '../../../../src/features/status/client-certificates.ts'
+import { statusOf } from '../../../../src/features/status/evaluate.ts'
+import { metricsText } from '../../../../src/features/status/metrics-text.ts'
+import { keepHandedOut, noteExported } from '../../../../src/pki/handed-out.ts'
+import { minimal, resolved } from '../../inventory/samples.ts'
+import { reading } from '../../observe/samples.ts'
+import { leafRequest, notBefore } from '../../pki/samples.ts'
+import { madePki, site } from '../certificates/certs/run.ts'
+
+const cluster = resolved(
+  minimal({ tls: { clients: { app: { cn: 'app', deliver: { to: ['db1'], directory: '/d' } } } } }),
+)
+const afterDays = (days: number): Date => new Date(notBefore.getTime() + days * 86_400_000)
+
+async function issued() {
+  const store = await madePki(site())
+  const issue = (name: string, days: number) => store.issue([{ ...leafRequest({ kind: 'client' }), name, days }])
+  await issue('app', 40)
+  const [leaf] = await issue('apiserver', 40)
+  if (leaf === undefined) throw new Error('nothing was issued')
+  return { store, leaf, issue }
+}
+
+test.each([
+  [1, [false]],
+  [20, [true]],
+  [45, [true]],
+  [60, []],
+])('after %i of 40 days, the clients without deliver are due: %j', async (days, due) => {
+  const { store } = await issued()
+  expect(clientCertificates(cluster, store, afterDays(days)).map((each) => each.due)).toEqual(due)
+})
+
+test('a renewal in pki/ counts only after the export', async () => {
+  const { store, leaf, issue } = await issued()
+  await issue('apiserver', 300)
+  keepHandedOut(store, leaf)
+  const next = 'etcd-deploy certs export apiserver --format pem'
+  expect(clientCertificates(cluster, store, afterDays(20))).toMatchObject([{ due: true, next }])
+  noteExported(store, 'apiserver')
+  expect(clientCertificates(cluster, store, afterDays(20))).toMatchObject([{ due: false }])
+})
+
+test('such a certificate has a metric, and the exit code 4 if it is due', async () => {
+  const { store, leaf } = await issued()
+  const status = statusOf({ ...reading(), clientCertificates: clientCertificates(cluster, store, afterDays(20)) })
+  expect(status.exitCode).toBe(4)
+  expect(metricsText([status])).toContain(`use="client apiserver"} ${leaf.certificate.notAfter.getTime() / 1000}\n`)
+})

@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest'
+import {
+  awaitStorageVersion,
+  cancelDowngrade,
+  downgradeStage,
+  enableDowngrade,
+} from '../../../../src/features/upgrade/downgrade.ts'
+import { turned, wayArguments, wayRecorded, wayTo } from '../../../../src/desired/upgrade-path.ts'
+import { allWaves } from '../../../../src/engine/plan.ts'
+import type { EndpointStatus } from '../../../../src/etcd/etcdctl-output.ts'
+import type { ObservedState } from '../../../../src/observe/state.ts'
+import { wanted } from '../../desired/samples.ts'
+import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
+import { formed } from '../../steps/quorum-states.ts'
+
+const [lower, higher] = [cluster({ version: '3.5.35' }), cluster({ version: '3.6.16' })]
+const states: Record<string, Partial<EndpointStatus>> = {
+  high: { version: '3.6.16', storageVersion: '3.6.0' },
+  upgraded: { version: '3.6.16', storageVersion: '3.5.0' },
+  enabled: { version: '3.6.16', storageVersion: '3.6.0', downgradeTo: '3.5.0' },
+  converted: { version: '3.6.16', storageVersion: '3.5.0', downgradeTo: '3.5.0' },
+  low: { version: '3.5.35', storageVersion: undefined },
+}
+
+function members(words: string): ObservedState {
+  const hosts = words.split(' ').map((word, index) => {
+    const name = `node${index + 1}`
+    return [
+      name,
+      word === 'down' ? stopped(lower, name) : host(lower, name, { etcd: etcd(lower, name, {}, states[word]) }),
+    ] as const
+  })
+  return { hosts: new Map(hosts) }
+}
+
+test.each([
+  ['high high high', false, 'enable, wait wait wait'],
+  ['upgraded upgraded upgraded', false, 'enable'],
+  ['converted enabled converted', false, 'wait'],
+  ['converted converted down', false, ''],
+  ['down down down', false, ''],
+  ['converted converted converted', true, ''],
+  ['low converted down', true, ''],
+  ['low low upgraded', true, ''],
+])('with the members %s, the restarts may begin: %s', (words, isReached, changes) => {
+  const seen = members(words)
+  const want = wanted(lower, seen, formed)
+  const stage = downgradeStage([enableDowngrade, awaitStorageVersion])
+  expect(stage.reached(want, seen)).toBe(isReached)
+  const waves = allWaves(stage, want, seen).map((wave) => wave.map(({ what }) => what.split(' ')[0]).join(' '))
+  expect(waves.join(', ')).toBe(changes)
+})
+
+test('only the way to the higher release cancels a downgrade', () => {
+  const seen = members('converted converted converted')
+  expect(cancelDowngrade.next(wanted(higher, seen, formed), seen)).toHaveLength(1)
+  expect(cancelDowngrade.next(wanted(lower, seen, formed), seen)).toEqual([])
+})
+
+test('a recorded downgrade can be turned back and forth while both releases run', () => {
+  const way = wayRecorded({ args: wayArguments(wayTo(lower, members('high high high'))!) })
+  expect(way).toEqual({ from: '3.6.16', to: '3.5.35', downgrade: 'begun' })
+  const back = turned(way, higher, members('low low converted'))
+  expect(back).toEqual({ from: '3.5.35', to: '3.6.16', downgrade: 'cancelled' })
+  expect(turned(back!, lower, members('low low converted'))).toEqual(way)
+  expect(turned(way, higher, members('low low low'))).toBeUndefined()
+})

@@ -1,0 +1,64 @@
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { editRelease } from '../../../../src/features/upgrade/edit-release.ts'
+import { loadInventory } from '../../../../src/inventory/load.ts'
+import type { Session } from '../../../../src/session/session.ts'
+
+function source(version: string, [common, own = '{}']: readonly string[]): string {
+  return `export default { cluster: 'a', version: '${version}', settings: ${common}, nodes: { a: { address: '10.0.0.1', settings: ${own} } } }`
+}
+
+async function edited(from: string, to: string, settings: readonly string[]) {
+  const file = join(mkdtempSync(join(tmpdir(), 'edit-release-')), 'inventory.ts')
+  writeFileSync(file, source(from, settings))
+  const events: unknown[] = []
+  const session = {
+    cluster: await loadInventory(file),
+    emit: (event: unknown) => events.push(event),
+    ask: { confirm: async () => true },
+  }
+  const { isEdited } = await editRelease(session as unknown as Session, to)
+  return { isEdited, text: readFileSync(file, 'utf8'), output: JSON.stringify(events) }
+}
+
+const oldFlag = "{ 'experimental-initial-corrupt-check': true }"
+const gate = "{ 'feature-gates': { InitialCorruptCheck: true } }"
+const computed = `Object.freeze(${oldFlag})`
+
+test.each([
+  ['3.5.35', '3.6.16', [oldFlag], [gate]],
+  ['3.6.16', '3.7.3', [oldFlag], [gate]],
+  ['3.6.15', '3.6.16', [oldFlag], [oldFlag]],
+  ['3.7.3', '3.6.16', [gate], [gate]],
+  ['3.6.16', '3.5.35', [gate], [oldFlag]],
+  ['3.6.16', '3.5.35', ["{ 'feature-gates': 'InitialCorruptCheck=true' }"], [oldFlag]],
+  ['3.6.16', '3.5.35', ["{ 'corrupt-check-time': '1h' }"], ["{ 'experimental-corrupt-check-time': '1h' }"]],
+  ['3.5.35', '3.6.16', [computed], [computed]],
+  [
+    '3.5.35',
+    '3.6.16',
+    [oldFlag, "{ 'experimental-compact-hash-check-enabled': false }"],
+    [gate, "{ 'feature-gates': { CompactHashCheck: false, InitialCorruptCheck: true } }"],
+  ],
+  [
+    '3.6.16',
+    '3.5.35',
+    [gate, "{ 'feature-gates': { CompactHashCheck: true } }"],
+    [oldFlag, "{ 'experimental-compact-hash-check-enabled': true, 'experimental-initial-corrupt-check': false }"],
+  ],
+])('from %s to %s, the settings %j become %j', async (from, to, before, after) => {
+  expect(await edited(from, to, before)).toMatchObject({ isEdited: true, text: source(to, after) })
+})
+
+test('a setting that the lower release has under no name is rejected', async () => {
+  const settings = ["{ 'feature-gates': { CompactHashCheck: true } }"]
+  await expect(edited('3.6.16', '3.5.4', settings)).rejects.toThrow(/feature-gates.*is not in etcd 3\.5\.4/)
+})
+
+test('computed settings that must change are left to the user', async () => {
+  const { isEdited, output } = await edited('3.6.16', '3.7.3', [computed])
+  expect(isEdited).toBe(false)
+  expect(output).toMatch(/remove settings.*initial-corrupt-check.*InitialCorruptCheck: true/)
+})
