@@ -3,7 +3,6 @@ import { hostOutput } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { foundSite } from '../support/found-site.ts'
 import { expectDone } from '../support/run-events.ts'
-import { includedKinds } from '../support/is-included.ts'
 import { testAdoption } from '../support/adoption.ts'
 
 /** Clusters that a person has set up by a guide. */
@@ -20,14 +19,13 @@ const kinds = [
   'static-and-discovery',
   'k3s',
 ]
-const isIncluded = includedKinds('adopted guides', [...kinds, 'no download'])
 
 for (const kind of kinds)
-  describe.runIf(isIncluded(kind)).each([kind])('%s', () => {
+  describe.each([kind])('%s', () => {
     testAdoption(kind, kind === 'k3s' ? ['node1'] : ['node1', 'node2', 'node3'])
   })
 
-test.runIf(isIncluded('no download'))(
+test(
   'without a download the running programs are copied, and a release replaces them later',
   { timeout: 400_000 },
   async () => {

@@ -2,14 +2,12 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { kubeadmProgram } from '../../found/kubeadm-program.ts'
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { testAdoption } from '../support/adoption.ts'
-import { includedKinds } from '../support/is-included.ts'
+import { isReleaseRun } from '../support/tier.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const
-// kubeadm is left to `test:full`, because its first build takes too long for `npm test`.
-const isIncluded = includedKinds<string>('adopted Kubernetes', ['kubespray', 'kubespray-events', 'etcdadm'])
 
-describe.runIf(isIncluded('kubeadm'))('kubeadm', () => {
+describe.runIf(isReleaseRun)('kubeadm', () => {
   beforeAll(async () => void (await kubeadmProgram()), 1_800_000)
   const site = testAdoption('kubeadm', hosts)
 
@@ -32,7 +30,7 @@ describe.runIf(isIncluded('kubeadm'))('kubeadm', () => {
   })
 })
 
-describe.runIf(isIncluded('kubespray'))('kubespray', () => {
+describe('kubespray', () => {
   const site = testAdoption('kubespray', hosts)
 
   test('a later run of kubespray starts its unit again, which cannot use the data beside the member', async () => {
@@ -42,11 +40,11 @@ describe.runIf(isIncluded('kubespray'))('kubespray', () => {
   })
 })
 
-describe.runIf(isIncluded('kubespray-events'))('the second cluster of kubespray', () => {
+describe('the second cluster of kubespray', () => {
   testAdoption('kubespray-events', hosts, '--port', '2383', '--cluster', 'events')
 })
 
-describe.runIf(isIncluded('etcdadm'))('etcdadm', () => {
+describe('etcdadm', () => {
   const site = testAdoption('etcdadm', hosts)
 
   test('its random token does not become the name of the cluster', () => {

@@ -5,12 +5,11 @@ import { hostOutput, labHost, labReset, stateFiles } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { siteOf, type FoundSite } from '../support/found-site.ts'
 import { handMadeVersion, prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from '../support/hand-made.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { expectDone } from '../support/run-events.ts'
 
 const host = 'node1'
 
-describe.runIf(isIncluded('hosts around an adopted etcd'))('adopt ADDRESS', { timeout: 200_000 }, () => {
+describe('adopt ADDRESS', { timeout: 200_000 }, () => {
   let site: FoundSite
   let ca: OpensslCa
   let snapshots = 0

@@ -1,12 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { testAdoption } from '../support/adoption.ts'
-import { includedKinds } from '../support/is-included.ts'
 import { expectDone } from '../support/run-events.ts'
 
-const isIncluded = includedKinds('adopted packages', ['debian', 'rpm'])
-
-describe.runIf(isIncluded('debian'))("Debian's package", () => {
+describe("Debian's package", () => {
   const site = testAdoption('debian', ['node1', 'node2', 'node3'])
 
   test('an upgrade leaves out the package, and would not touch the member', async () => {
@@ -30,6 +27,6 @@ describe.runIf(isIncluded('debian'))("Debian's package", () => {
   })
 })
 
-describe.runIf(isIncluded('rpm'))('the layout of RHEL 7, with one name for all members', () => {
+describe('the layout of RHEL 7, with one name for all members', () => {
   testAdoption('rpm', ['node1', 'node2', 'node3'])
 })

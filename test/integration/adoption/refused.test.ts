@@ -1,12 +1,11 @@
 import { afterAll, describe, expect, test } from 'vitest'
 import { labReset } from '../../lab/lab.ts'
 import { foundSite } from '../support/found-site.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { problemText } from '../support/run-events.ts'
 
 afterAll(() => labReset(['node1']))
 
-describe.runIf(isIncluded('products that cannot be adopted'))('adopt refuses', () => {
+describe('adopt refuses', () => {
   test.each([
     ['k3s-embedded', [], /belongs to K3s .*a part of the process of K3s/],
     ['rke2', [], /belongs to RKE2 /],

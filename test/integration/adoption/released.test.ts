@@ -4,12 +4,11 @@ import { writeFiles } from '../../found/on-hosts.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { siteOf } from '../support/found-site.ts'
 import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from '../support/hand-made.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { expectDone } from '../support/run-events.ts'
 
 const host = 'node1'
 
-test.runIf(isIncluded('hosts around an adopted etcd') && (await hasReleasedCommits()))(
+test.runIf(await hasReleasedCommits())(
   'adopt --revert returns a member that the previous release converted, and starts the unit that it had stopped',
   { timeout: 300_000 },
   async () => {

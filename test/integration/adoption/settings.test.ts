@@ -9,13 +9,12 @@ import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { hostOutput, labHost, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { foundSite, type FoundSite } from '../support/found-site.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']
 const ssl = '/etc/etcd/ssl'
 
-describe.runIf(isIncluded('adopted settings'))('a converted member equals the found one', () => {
+describe('a converted member equals the found one', () => {
   test('an etcd on localhost stays there, and its data in /root must move first', { timeout: 200_000 }, async () => {
     const site = await oneMember('3.5.30', ['--data-dir /root/etcd', '--wal-dir='])
     const { run, answer } = await site.look()

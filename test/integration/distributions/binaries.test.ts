@@ -4,11 +4,11 @@ import { copyPackages } from '../../found/debian-packages.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { expectHealthy } from '../support/cluster.ts'
-import { isIncluded } from '../support/is-included.ts'
+import { isReleaseRun } from '../support/tier.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 import { expectUnchanged, siteWith, typed } from './changed-hosts.ts'
 
-describe.runIf(isIncluded('binaries from source'))("binaries: 'source'", { timeout: 900_000 }, () => {
+describe.runIf(isReleaseRun)("binaries: 'source'", { timeout: 900_000 }, () => {
   test('etcd is built once, and never by plan', async () => {
     const site = await siteWith(':', { binaries: 'source' })
     const goCache = (await mustRun('go', ['env', 'GOCACHE'])).trim()
@@ -25,7 +25,7 @@ describe.runIf(isIncluded('binaries from source'))("binaries: 'source'", { timeo
   })
 })
 
-describe.runIf(isIncluded('practices of guides'))("the programs of Debian's package", { timeout: 400_000 }, () => {
+describe("the programs of Debian's package", { timeout: 400_000 }, () => {
   test("the member and its data survive the package's scripts", async () => {
     const site = await siteWith(':', {
       version: '3.4.23',

@@ -6,7 +6,6 @@ import { root } from '../../docs/pages.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { installPackages } from '../clients/programs.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { eventText, expectDone, problemText, summaryOf } from '../support/run-events.ts'
 import { siteWith, typed } from './changed-hosts.ts'
 
@@ -23,7 +22,7 @@ async function newDisk(): Promise<string> {
   return device
 }
 
-describe.runIf(isIncluded('data disk'))('the playbook data-disk.ts', { timeout: 400_000 }, () => {
+describe('the playbook data-disk.ts', { timeout: 400_000 }, () => {
   test('formats only an empty device, and mounts it by UUID', async ({ skip }) => {
     skip(process.getuid?.() !== 0 || !existsSync('/dev/loop-control'), 'needs root and loop devices')
     const device = await newDisk()

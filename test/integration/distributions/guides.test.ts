@@ -4,11 +4,10 @@ import { describe, expect, test } from 'vitest'
 import { root } from '../../docs/pages.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { installPackages } from '../clients/programs.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { expectDone } from '../support/run-events.ts'
 import { siteWith, typed } from './changed-hosts.ts'
 
-describe.runIf(isIncluded('practices of guides'))('practices of guides', () => {
+describe('practices of guides', () => {
   test('etcd writes, rotates and compresses its log file', async () => {
     const settings = {
       'log-outputs': ['stderr', '/var/log/etcd/etcd.log'],

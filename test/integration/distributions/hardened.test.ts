@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { program } from '../../instruments/run-cli.ts'
 import { mustRun, run } from '../../lab/process.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { expectDone } from '../support/run-events.ts'
 import { expectUnchanged, siteWith, typed } from './changed-hosts.ts'
 
@@ -11,7 +10,7 @@ const noexec =
   'for at in /var /var/tmp /tmp /run /home /dev/shm; do mountpoint -q $at || mount --bind $at $at; mount -o remount,bind,noexec $at; done'
 const minimal = 'rm -r /usr/lib/locale/C.* /bin/ss /bin/hostname'
 
-describe.runIf(isIncluded('hardened and minimal hosts'))('hardened and minimal machines', { timeout: 400_000 }, () => {
+describe('hardened and minimal machines', { timeout: 400_000 }, () => {
   test('hosts need no C.UTF-8, ss or hostname, and run no program in /tmp, /var, /run or /home', async () => {
     const site = await siteWith(`${noexec}; ${minimal}`, {
       nodes: ['node1', 'node2', 'node3'],

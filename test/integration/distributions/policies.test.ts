@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest'
 import { hostOutput } from '../../lab/lab.ts'
 import { installPackages } from '../clients/programs.ts'
 import { expectHealthy } from '../support/cluster.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { eventText, expectDone, problemText } from '../support/run-events.ts'
 import { siteWith, typed } from './changed-hosts.ts'
 
@@ -45,7 +44,7 @@ async function untilDenying(): Promise<void> {
     .toContain('Operation not permitted')
 }
 
-describe.runIf(isIncluded('security policies'))('security policies of RHEL', { timeout: 400_000 }, () => {
+describe('security policies of RHEL', { timeout: 400_000 }, () => {
   test('without matchpathcon, new and replaced files get their SELinux labels', async () => {
     const site = await siteWith(':')
     await installPackages('node1', ['policycoreutils'])

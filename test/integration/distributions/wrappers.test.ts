@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { hostOutput, onHost } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { expectDone, stoppedMembers } from '../support/run-events.ts'
 import { expectUnchanged, siteWith, typed } from './changed-hosts.ts'
 
@@ -12,7 +11,7 @@ async function wrappers(): Promise<string[]> {
   return stdout.match(/\S+/g) ?? []
 }
 
-describe.runIf(isIncluded('wrappers'))('etcdctl and etcdutl on the hosts', () => {
+describe('etcdctl and etcdutl on the hosts', () => {
   test.each(['deploy', 'root'] as const)("RHEL's sudo finds them after up as %s", async (user) => {
     const site = await siteWith(sudoOfRhel, { user })
     await expectDone(site.run('up'))

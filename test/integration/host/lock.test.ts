@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { Fence, Host } from '../../../src/host/host.ts'
 import { hostOutput, labUp, onHost } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 
 beforeAll(async () => {
@@ -79,25 +78,22 @@ it('if the process that holds the lock was killed too, its running script is end
   expect(await changed(fence)).toBe(false)
 })
 
-it.runIf(isIncluded('lock of an unresponsive controller'))(
-  'the lock of an unresponsive controller is free after at most 60 s, and its script is ended',
-  async () => {
-    const host = await logIn(target('node1'), onTestFinished)
-    const fence = fenceOf('next')
-    const controller = await otherController('root', fence, 70)
-    controller.kill('SIGSTOP')
-    const silentSinceMs = performance.now()
-    expect(await take(host, fence)).toMatchObject({ kind: 'held-by-other', holder: `controller ${controller.pid}` })
-    await expect.poll(async () => (await take(host, fence)).kind, { timeout: 70_000, interval: 500 }).toBe('locked')
-    expect(performance.now() - silentSinceMs).toBeLessThan(60_000)
-    expect((await onHost('node1', 'pgrep -f "^sleep 70"')).stdout).toBe('')
-    // When the controller continues, it notices that it has lost the lock and changes nothing.
-    controller.kill('SIGCONT')
-    const [code] = (await once(controller, 'exit')) as [number]
-    expect(code).not.toBe(0)
-    expect(await changed(fence)).toBe(false)
-  },
-)
+it('the lock of an unresponsive controller is free after at most 60 s, and its script is ended', async () => {
+  const host = await logIn(target('node1'), onTestFinished)
+  const fence = fenceOf('next')
+  const controller = await otherController('root', fence, 70)
+  controller.kill('SIGSTOP')
+  const silentSinceMs = performance.now()
+  expect(await take(host, fence)).toMatchObject({ kind: 'held-by-other', holder: `controller ${controller.pid}` })
+  await expect.poll(async () => (await take(host, fence)).kind, { timeout: 70_000, interval: 500 }).toBe('locked')
+  expect(performance.now() - silentSinceMs).toBeLessThan(60_000)
+  expect((await onHost('node1', 'pgrep -f "^sleep 70"')).stdout).toBe('')
+  // When the controller continues, it notices that it has lost the lock and changes nothing.
+  controller.kill('SIGCONT')
+  const [code] = (await once(controller, 'exit')) as [number]
+  expect(code).not.toBe(0)
+  expect(await changed(fence)).toBe(false)
+})
 
 it('a lost connection is reported as a lost lock', async () => {
   const host = await logIn(target('node2'), onTestFinished)

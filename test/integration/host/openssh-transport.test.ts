@@ -16,7 +16,6 @@ import type { Connection, Host } from '../../../src/host/host.ts'
 import { openSshTransport } from '../../../src/host/openssh/transport.ts'
 import type { SshTarget } from '../../../src/inventory/model.ts'
 import { Secret } from '../../../src/base/secret.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { hasSshd, loopbackSshd as realSshd, unauthorizedKey } from './loopback-sshd.ts'
 
 const never = new AbortController().signal
@@ -80,7 +79,7 @@ function sign(authority: string, publicKey: string, ...words: string[]): void {
   expect(status, String(stderr)).toBe(0)
 }
 
-describe.runIf(hasSshd && isIncluded('OpenSSH'))('the installed ssh', () => {
+describe.runIf(hasSshd)('the installed ssh', () => {
   describe('with certificates', () => {
     it('a host with a certificate is only accepted if @cert-authority trusts its CA', async () => {
       const keys = mkdtempSync(join(tmpdir(), 'ca-'))

@@ -6,11 +6,9 @@ import type { FilePut } from '../../../src/host/host.ts'
 import { hostOutput, labReset, labUp, onHost, type HostName } from '../../lab/lab.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 
 const users = ['deploy', 'ops'] as const
-const included = isIncluded('recorded sudo sessions')
 
 beforeAll(async () => {
   await labUp({ hosts: 3 })
@@ -33,7 +31,7 @@ function privateKeys({ pki }: Site): string[] {
   return files.map((name) => readFileSync(join(pki, name), 'utf8').split('\n')[1] ?? '')
 }
 
-it.runIf(included).each(users)('sudo of %s records neither private keys nor the database', async (user) => {
+it.each(users)('sudo of %s records neither private keys nor the database', async (user) => {
   await labReset(['node1'])
   await recordSudo('node1', '')
   const site = await newSite({ nodes: ['node1'], user })
@@ -75,7 +73,7 @@ function leftOf(user: string): Promise<string> {
   )
 }
 
-describe.each(users.filter((user) => included || user === 'ops'))('content beside the sudo of %s', (user) => {
+describe.each(users)('content beside the sudo of %s', (user) => {
   it.each([
     ['ssh2', ''],
     ['ssh2', ', use_pty'],

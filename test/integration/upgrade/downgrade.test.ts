@@ -4,7 +4,6 @@ import { initialSettings } from '../../../src/features/cluster/init/settings.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { leadership } from '../support/cluster.ts'
-import { includedKinds, isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { changeRelease, statusOn, versionOn } from '../support/releases.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemText, stoppedMembers } from '../support/run-events.ts'
@@ -40,7 +39,7 @@ function environmentOn(host: NodeName): Promise<string> {
   return hostOutput(host, 'cat /etc/etcd/etcd.env')
 }
 
-test.runIf(isIncluded('downgrade'))('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
+test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
   await begunWith('3.7.3')
   expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
   site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
@@ -61,38 +60,33 @@ test.runIf(isIncluded('downgrade'))('a serving cluster goes from 3.7 to 3.6 and 
 })
 
 const lower = { '3.6.16': '3.5.30', '3.7.3': '3.6.16' }
-const isCancelled = includedKinds('downgrade cancelled', Object.keys(lower))
 
 for (const [from, to] of Object.entries(lower))
-  test.runIf(isCancelled(from))(
-    `a downgrade from ${from} that fails at the last member is cancelled`,
-    long,
-    async () => {
-      await begunWith(from)
-      const leader = (await leadership('node1')).leader as NodeName
-      const condition = `ExecStartPre=/bin/sh -c '/opt/etcd/bin/etcd --version | grep -qF ${from}'`
-      const folder = '/etc/systemd/system/etcd.service.d'
-      await hostOutput(
-        leader,
-        `mkdir -p ${folder} && printf '%s\\n' '[Service]' "${condition}" >${folder}/only.conf && systemctl daemon-reload`,
-      )
-      const failed = await site.run(['upgrade', to, '--yes'], { timeoutMs: 300_000 })
-      expect(failed.code, eventText(failed)).toBe(1)
-      expect(problemText(failed)).toContain(`to roll back all members: etcd-deploy upgrade ${from}`)
-      for (const host of hosts) expect(await versionOn(host), host).toBe(host === leader ? from : to)
-      expect(await refusalOf('--abort')).toMatch(/^exit 3: [^]*or roll back/)
+  test(`a downgrade from ${from} that fails at the last member is cancelled`, long, async () => {
+    await begunWith(from)
+    const leader = (await leadership('node1')).leader as NodeName
+    const condition = `ExecStartPre=/bin/sh -c '/opt/etcd/bin/etcd --version | grep -qF ${from}'`
+    const folder = '/etc/systemd/system/etcd.service.d'
+    await hostOutput(
+      leader,
+      `mkdir -p ${folder} && printf '%s\\n' '[Service]' "${condition}" >${folder}/only.conf && systemctl daemon-reload`,
+    )
+    const failed = await site.run(['upgrade', to, '--yes'], { timeoutMs: 300_000 })
+    expect(failed.code, eventText(failed)).toBe(1)
+    expect(problemText(failed)).toContain(`to roll back all members: etcd-deploy upgrade ${from}`)
+    for (const host of hosts) expect(await versionOn(host), host).toBe(host === leader ? from : to)
+    expect(await refusalOf('--abort')).toMatch(/^exit 3: [^]*or roll back/)
 
-      await changeRelease(site, from, load)
-      for (const host of hosts) {
-        expect(await statusOn(host)).toContain('"downgradeInfo":{}')
-        const stored = `"storageVersion":"${from.slice(0, 3)}.0"`
-        await vi.waitFor(async () => expect(await statusOn(host)).toContain(stored), { timeout: 30_000, interval: 500 })
-        expect(await environmentOn(host)).toMatch(/FEATURE_GATES=.*InitialCorruptCheck=true/)
-      }
-    },
-  )
+    await changeRelease(site, from, load)
+    for (const host of hosts) {
+      expect(await statusOn(host)).toContain('"downgradeInfo":{}')
+      const stored = `"storageVersion":"${from.slice(0, 3)}.0"`
+      await vi.waitFor(async () => expect(await statusOn(host)).toContain(stored), { timeout: 30_000, interval: 500 })
+      expect(await environmentOn(host)).toMatch(/FEATURE_GATES=.*InitialCorruptCheck=true/)
+    }
+  })
 
-test.runIf(isIncluded('downgrade to 3.4'))('the refusal of 3.4 names a snapshot that restores it', long, async () => {
+test('the refusal of 3.4 names a snapshot that restores it', long, async () => {
   await begunWith('3.4.23')
   await hostOutput('node1', 'etcdctl put written before')
   const upgraded = await site.run(['upgrade', '3.5.16', '--yes'])

@@ -8,7 +8,6 @@ import { leadership } from '../support/cluster.ts'
 import { changeRelease, versionOn } from '../support/releases.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let server: ReleaseServer
@@ -36,18 +35,15 @@ async function expectUpgraded(release: string): Promise<void> {
   expect(firstStops[2]).toBe(leader)
 }
 
-test.runIf(isIncluded('upgrade'))(
-  'within a minor version members are upgraded one at a time, the leader last, without losing data',
-  async () => {
-    await begunWith('3.5.16')
-    await expectUpgraded('3.5.30')
-    const again = await site.run(['upgrade', '3.5.30'])
-    expect(again.code, again.stdout).toBe(0)
-    expect(notesOf(again)).toContain('every member runs etcd 3.5.30')
-  },
-)
+test('within a minor version members are upgraded one at a time, the leader last, without losing data', async () => {
+  await begunWith('3.5.16')
+  await expectUpgraded('3.5.30')
+  const again = await site.run(['upgrade', '3.5.30'])
+  expect(again.code, again.stdout).toBe(0)
+  expect(notesOf(again)).toContain('every member runs etcd 3.5.30')
+})
 
-describe.runIf(isIncluded('upgrades'))('upgrades with faults, and between minor versions', () => {
+describe('upgrades with faults, and between minor versions', () => {
   test('a member that does not start is rolled back to its previous binaries, and the upgrade can be cancelled', async () => {
     await begunWith('3.5.16')
     site.edit({ version: '3.5.30', settings: { 'log-outputs': '/nonexistent/etcd.log' } })

@@ -5,7 +5,6 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { versionOn } from '../support/releases.ts'
 import { eventText, problemText, stoppedMembers } from '../support/run-events.ts'
@@ -30,81 +29,77 @@ async function run(code: number, ...command: string[]): Promise<Run> {
 
 const change = (code: number, command: string): Promise<Run> => run(code, command, '--yes', '--allow-downtime')
 
-describe.runIf(isIncluded('keys of the v2 API'))(
-  'a cluster of 3.3 with keys of the v2 API',
-  { timeout: 300_000 },
-  () => {
-    beforeAll(async () => {
-      server = await startReleaseServer()
-      site = await newCluster(hosts, {
-        version: '3.3.25',
-        backup: { every: '6h' },
-        binaries: { mirror: server.mirror },
-      })
-    }, 300_000)
-    afterAll(async () => {
-      site.remove()
-      await Promise.all([server.close(), labReset(hosts)])
+describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () => {
+  beforeAll(async () => {
+    server = await startReleaseServer()
+    site = await newCluster(hosts, {
+      version: '3.3.25',
+      backup: { every: '6h' },
+      binaries: { mirror: server.mirror },
     })
+  }, 300_000)
+  afterAll(async () => {
+    site.remove()
+    await Promise.all([server.close(), labReset(hosts)])
+  })
 
-    test('up, status and snapshots warn about them, also while the member is stopped', async () => {
-      expect((await run(0, 'up')).stdout).not.toContain('v2 API')
-      for (const key of ['/coreos.com/network/config', '/flag', '/gone']) await v2(`set ${key} value`)
-      await v2('rm /gone')
-      for (const command of ['up', 'status']) expect((await run(0, command)).stdout, command).toContain(sentence)
-      expect((await run(0, 'snapshot save', join(site.folder, 'a.db'))).stderr).toContain(sentence)
-      await change(0, 'stop')
-      expect((await run(1, 'status')).stdout).toContain(sentence)
-      await run(0, 'start')
-    })
+  test('up, status and snapshots warn about them, also while the member is stopped', async () => {
+    expect((await run(0, 'up')).stdout).not.toContain('v2 API')
+    for (const key of ['/coreos.com/network/config', '/flag', '/gone']) await v2(`set ${key} value`)
+    await v2('rm /gone')
+    for (const command of ['up', 'status']) expect((await run(0, command)).stdout, command).toContain(sentence)
+    expect((await run(0, 'snapshot save', join(site.folder, 'a.db'))).stderr).toContain(sentence)
+    await change(0, 'stop')
+    expect((await run(1, 'status')).stdout).toContain(sentence)
+    await run(0, 'start')
+  })
 
-    test('so do backups, their test, and the questions before the cluster ends', async () => {
-      for (const [code, command] of [
-        [0, 'backup now'],
-        [0, 'snapshot test --latest'],
-        [3, 'snapshot restore --replace --latest'],
-        [3, 'down'],
-      ] as const) {
-        const { stdout, stderr } = await run(code, command)
-        expect(stdout + stderr, command).toMatch(/keys of the v2 API.*: they are in no snapshot or backup/)
-      }
-    })
+  test('so do backups, their test, and the questions before the cluster ends', async () => {
+    for (const [code, command] of [
+      [0, 'backup now'],
+      [0, 'snapshot test --latest'],
+      [3, 'snapshot restore --replace --latest'],
+      [3, 'down'],
+    ] as const) {
+      const { stdout, stderr } = await run(code, command)
+      expect(stdout + stderr, command).toMatch(/keys of the v2 API.*: they are in no snapshot or backup/)
+    }
+  })
 
-    test('the upgrade to 3.4 keeps the API on', async () => {
-      expect((await change(0, 'upgrade 3.4.23')).stdout).toContain('enable-v2')
-      expect(readFileSync(site.file, 'utf8')).toMatch(/enable-v2.: true/)
-      expect(await v2('get /flag')).toBe('value\n')
-    })
+  test('the upgrade to 3.4 keeps the API on', async () => {
+    expect((await change(0, 'upgrade 3.4.23')).stdout).toContain('enable-v2')
+    expect(readFileSync(site.file, 'utf8')).toMatch(/enable-v2.: true/)
+    expect(await v2('get /flag')).toBe('value\n')
+  })
 
-    test('keys that are only in the log refuse the upgrade to 3.6, and the advice works', async () => {
-      await oneRelease('3.5.35')
-      await change(0, 'upgrade 3.5.35')
-      expect(problemText(await change(2, 'upgrade 3.6.16'))).toContain('enable-v2')
-      await withV2(false)
-      expect((await run(0, 'status')).stdout).toContain(sentence)
-      const refused = await change(3, 'upgrade 3.6.16')
-      expect(stoppedMembers(refused)).toEqual([])
-      expect(problemText(refused)).toContain("set 'enable-v2': true")
-    })
+  test('keys that are only in the log refuse the upgrade to 3.6, and the advice works', async () => {
+    await oneRelease('3.5.35')
+    await change(0, 'upgrade 3.5.35')
+    expect(problemText(await change(2, 'upgrade 3.6.16'))).toContain('enable-v2')
+    await withV2(false)
+    expect((await run(0, 'status')).stdout).toContain(sentence)
+    const refused = await change(3, 'upgrade 3.6.16')
+    expect(stoppedMembers(refused)).toEqual([])
+    expect(problemText(refused)).toContain("set 'enable-v2': true")
+  })
 
-    test('keys that show only after the new snapshot stop the upgrade before 3.6 starts, and the advice works', async () => {
-      await withV2(true)
-      await v2('rm /flag')
-      // etcd rejects this request, but its log has it like a deletion.
-      await v2('rm /coreos.com || :')
-      await withV2(false)
-      const refused = problemText(await change(3, 'upgrade 3.6.16'))
-      expect(refused).toMatch(/etcd-deploy upgrade 3\.5\.35[^]*set 'enable-v2': true/)
-      expect(await versionOn('node1')).toBe('3.5.35')
-      await change(0, 'upgrade 3.5.35')
-      await withV2(true)
-      await v2('rm --recursive /coreos.com')
-      await withV2(false)
-      await change(0, 'upgrade 3.6.16')
-      expect(await versionOn('node1')).toBe('3.6.16')
-    })
-  },
-)
+  test('keys that show only after the new snapshot stop the upgrade before 3.6 starts, and the advice works', async () => {
+    await withV2(true)
+    await v2('rm /flag')
+    // etcd rejects this request, but its log has it like a deletion.
+    await v2('rm /coreos.com || :')
+    await withV2(false)
+    const refused = problemText(await change(3, 'upgrade 3.6.16'))
+    expect(refused).toMatch(/etcd-deploy upgrade 3\.5\.35[^]*set 'enable-v2': true/)
+    expect(await versionOn('node1')).toBe('3.5.35')
+    await change(0, 'upgrade 3.5.35')
+    await withV2(true)
+    await v2('rm --recursive /coreos.com')
+    await withV2(false)
+    await change(0, 'upgrade 3.6.16')
+    expect(await versionOn('node1')).toBe('3.6.16')
+  })
+})
 
 async function withV2(isOn: boolean): Promise<void> {
   site.edit({ version: '3.5.35', settings: isOn ? { 'enable-v2': true } : {} })
