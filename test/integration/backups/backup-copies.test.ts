@@ -6,15 +6,13 @@ import type { BackupOptions } from '../../../src/inventory/define.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { copyPrograms, installOn, startS3 } from '../support/copy-programs.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 
 // The host node3 also stores the copies of the others.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('copies of backups')
-const programs = included ? await copyPrograms() : { reason: 'not chosen' }
+const programs = await copyPrograms()
 const user = { id: 'etcd-backups', secret: randomBytes(12).toString('hex') }
 const password = randomBytes(12).toString('hex')
 let site: Site

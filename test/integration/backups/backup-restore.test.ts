@@ -7,13 +7,13 @@ import { expect, test } from 'vitest'
 import { snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
-test.runIf(isIncluded('restored backups'))(
+test(
   'after down, the newest backup of the chosen cluster is tested, fetched and restored',
   { timeout: 400_000 },
   async () => {
@@ -56,7 +56,7 @@ test.runIf(isIncluded('restored backups'))(
   },
 )
 
-test.runIf(isIncluded('restored backups')).each(['3.4.23', '3.5.16', '3.7.3'])(
+test.each(cases([], ['3.4.23', '3.5.16', '3.7.3']))(
   'a backup of etcd %s passes its test after a compaction up to the present revision',
   async (version) => {
     const site = await newCluster(['node1'], { version, backup: { every: '6h' } })

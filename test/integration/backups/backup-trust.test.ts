@@ -13,7 +13,6 @@ import {
 } from '../support/backups.ts'
 import { leadership } from '../support/cluster.ts'
 import { damage, rightValue, writeRightValue } from '../support/damage.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -27,7 +26,7 @@ async function listText(): Promise<string> {
   return (await runEtcdDeploy(['backup', 'list', '-i', site.file], { env: site.env, timeoutMs: 60_000 })).stdout
 }
 
-describe.runIf(isIncluded('harmless backups'))('backups never look better than they are', { timeout: 200_000 }, () => {
+describe('backups never look better than they are', { timeout: 200_000 }, () => {
   beforeAll(async () => {
     site = await newCluster(hosts, { backup })
     await stopTimer()

@@ -5,13 +5,12 @@ import { expect, onTestFinished, test } from 'vitest'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { expectSaved, listedBackups, realisticData, runUnit, stopTimer, warningsOf } from '../support/backups.ts'
 import { gatewayOf } from '../support/gateway.ts'
-import { includedKinds, isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
+import { cases } from '../support/tier.ts'
 
-const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.16', '3.7.3']
-const has = includedKinds('harmless backups', versions)
+const versions = cases(['3.6.16'], ['3.3.25', '3.4.23', '3.5.30', '3.7.3'])
 
 async function clusterWithData(options: Partial<SiteOptions> = {}): Promise<Site> {
   const site = await newCluster(['node1'], { backup: { every: '6h', test: '7d' }, ...options })
@@ -34,7 +33,7 @@ async function fetchNewest(site: Site): Promise<string> {
 const timerTest = async (): Promise<string> => (await runUnit('node1', 'etcd-backup-test')).journal
 const compactNow = `etcdctl compact --physical $(etcdctl get a -w fields | sed -n 's/"Revision" : //p')`
 
-test.for(versions.filter(has))('all keys of etcd %s are compared, also with leases', async (version) => {
+test.for(versions)('all keys of etcd %s are compared, also with leases', async (version) => {
   const site = await clusterWithData({ version })
   for (const [commands, keys] of [
     [':', 2],
@@ -65,7 +64,7 @@ async function expectV2KeysNamed(site: Site): Promise<void> {
   expect((await listedBackups(site))[0]).toMatchObject({ lacksV2Keys: true })
 }
 
-test.runIf(isIncluded('harmless backups'))(
+test(
   'the test tells a bad file from a host that cannot test, which blocks no restore',
   { timeout: 240_000 },
   async () => {
@@ -110,18 +109,15 @@ test.runIf(isIncluded('harmless backups'))(
   },
 )
 
-test.runIf(isIncluded('harmless backups'))(
-  'a copy in /var/tmp stays, and a test without a hash is repeated',
-  async () => {
-    const site = await clusterWithData({ backup: { every: '6h', copyWith: ['cp', '{file}', '/var/tmp/{name}'] } })
-    await expectSaved('node1')
-    expect(await hostOutput('node1', 'rm -v /var/tmp/test-*.db')).toContain('node1.db')
-    await hostOutput('node1', `sed -i "s/^hash=.*/tested=$(date -u +%FT%TZ)/" /var/backups/etcd/*/*.info`)
-    expect((await listedBackups(site))[0]).toMatchObject({ tested: null })
-    await expectDone(site.run('snapshot test --latest'))
-    expect((await listedBackups(site))[0]).toMatchObject({ tested: expect.any(String) })
-  },
-)
+test('a copy in /var/tmp stays, and a test without a hash is repeated', async () => {
+  const site = await clusterWithData({ backup: { every: '6h', copyWith: ['cp', '{file}', '/var/tmp/{name}'] } })
+  await expectSaved('node1')
+  expect(await hostOutput('node1', 'rm -v /var/tmp/test-*.db')).toContain('node1.db')
+  await hostOutput('node1', `sed -i "s/^hash=.*/tested=$(date -u +%FT%TZ)/" /var/backups/etcd/*/*.info`)
+  expect((await listedBackups(site))[0]).toMatchObject({ tested: null })
+  await expectDone(site.run('snapshot test --latest'))
+  expect((await listedBackups(site))[0]).toMatchObject({ tested: expect.any(String) })
+})
 
 /** The record of a lease ends with its TTL, 3000, as field 2. The wire type 7 does not exist. */
 function withDamagedLease(snapshot: Buffer): Buffer {

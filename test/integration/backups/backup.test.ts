@@ -6,20 +6,17 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsAt, clientsOf, leadership } from '../support/cluster.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('scheduled backups')
 const backup = { every: '6h', keep: { last: 2, daily: 3, weekly: 2 }, test: '7d' }
 const folder = '/var/backups/etcd'
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   site = await newCluster(hosts, { backup })
   // The timer of the first host would start a backup after a minute, in the middle of a test.
   const later = '/run/systemd/system/etcd-backup.timer.d'
@@ -31,7 +28,6 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  if (!included) return
   site.remove()
   await hostOutput('node1', 'rm -rf /run/systemd/system/etcd-backup.timer.d')
   await labReset(hosts)
@@ -54,7 +50,7 @@ async function listed(): Promise<BackupsJson['backups']> {
   return (JSON.parse(run.stdout) as BackupsJson).backups
 }
 
-describe.runIf(included)('with backup in the inventory', () => {
+describe('with backup in the inventory', () => {
   test('each host saves the backup of another member, and not of the leader', async () => {
     const { leader } = await leadership('node1')
     await expectDone(site.run('backup now'))
@@ -134,7 +130,7 @@ function expectedOf(names: string[]): string[] {
   return names.filter((name) => kept.includes(name))
 }
 
-describe.runIf(included)('a backup that fails ends its unit with an error, and clients notice nothing', () => {
+describe('a backup that fails ends its unit with an error, and clients notice nothing', () => {
   test('a full disk, a failing copyWith and an expired certificate', { timeout: 300_000 }, async () => {
     const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 1, rate: 0.3 })
     try {
@@ -218,7 +214,7 @@ async function putExpiredCertificate(host: NodeName): Promise<void> {
   await hostOutput(host, 'cat >/etc/etcd-admin/admin.key', leaf!.key.reveal())
 }
 
-describe.runIf(included)('the timers end, and the backups stay', () => {
+describe('the timers end, and the backups stay', () => {
   const units =
     'ls /etc/systemd/system | grep backup; systemctl list-timers --all | grep etcd; ls -d /etc/etcd-backup /var/cache/etcd-backup 2>/dev/null'
   const expectEnded = async (host: NodeName, files: string): Promise<void> => {
@@ -250,7 +246,7 @@ describe.runIf(included)('the timers end, and the backups stay', () => {
   })
 })
 
-test.runIf(included)('the only member of a cluster saves its own backups, and up warns about it', async () => {
+test('the only member of a cluster saves its own backups, and up warns about it', async () => {
   await labReset(['node1'])
   const alone = await newSite({ nodes: ['node1'], backup })
   const up = await alone.run('up')

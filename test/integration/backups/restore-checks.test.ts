@@ -6,7 +6,6 @@ import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { gatewayOf } from '../support/gateway.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { advised, dataOn, emptyMirror, expectEnd, expectRefused, putKeys } from '../support/restores.ts'
 import { expectDone } from '../support/run-events.ts'
@@ -14,7 +13,7 @@ import { tarballOf } from '../support/site.ts'
 
 const one: NodeName[] = ['node1']
 
-test.runIf(isIncluded('checks before a restore'))(
+test(
   'a restore refuses before it ends the cluster, and the test finds the same reasons',
   { timeout: 400_000 },
   async () => {
@@ -79,7 +78,7 @@ test.runIf(isIncluded('checks before a restore'))(
   },
 )
 
-test.runIf(isIncluded('checks before a restore'))(
+test(
   'the host keeps a secret that the controller lacks, and status tells a running restore from a killed one',
   { timeout: 240_000 },
   async () => {

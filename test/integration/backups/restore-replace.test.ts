@@ -3,7 +3,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { BackupsJson } from '../../../src/features/backups/list.ts'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { hideHosts, nodesInFile, ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { advised, dataOn, expectEnd, expectRefused, killAfter, putKeys, statesOf } from '../support/restores.ts'
@@ -11,10 +10,9 @@ import { expectDone, notesOf } from '../support/run-events.ts'
 import { storeOf } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('checks before a restore')
 const long = { timeout: 400_000 }
 
-test.runIf(included)('one command brings back 100 deleted keys from a backup', long, async () => {
+test('one command brings back 100 deleted keys from a backup', long, async () => {
   const site = await newCluster(hosts, { backup: { every: '6h' } })
   onTestFinished(() => site.remove())
   await putKeys('node1')
@@ -51,7 +49,7 @@ test.runIf(included)('one command brings back 100 deleted keys from a backup', l
   await expectDone(site.run('plan'))
 })
 
-test.runIf(included)('a restore continues without hosts that are dead, or die meanwhile', long, async () => {
+test('a restore continues without hosts that are dead, or die meanwhile', long, async () => {
   const all: NodeName[] = [...hosts, 'node4']
   onTestFinished(async () => void (await labReset(all)), 120_000)
   const site = await newCluster(all)

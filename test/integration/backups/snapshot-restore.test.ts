@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
-import { testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
@@ -11,17 +10,18 @@ import { footprints } from '../support/footprint.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const { ready } = await prepareReleases()
-const included = isIncluded('snapshot restore')
-// `npm test` tries one version, chosen by the seed.
 const versions = ready.map(({ version }) => version)
-const tried = process.env['FULL'] === '1' ? versions : [versions[testSeed() % versions.length] ?? '']
+const tried = cases(
+  ['3.6.16'],
+  versions.filter((version) => version !== '3.6.16'),
+)
 
 afterAll(async () => {
-  if (included) await labReset(hosts)
+  await labReset(hosts)
 })
 
 async function siteWithSnapshot(
@@ -47,7 +47,7 @@ async function expectDataOfSnapshot(): Promise<void> {
   }
 }
 
-test.runIf(included).each(tried)('%s: restores a snapshot after down', { timeout: 180_000 }, async (version) => {
+test.each(tried)('%s: restores a snapshot after down', { timeout: 180_000 }, async (version) => {
   const { site, file } = await siteWithSnapshot(version)
   const before = await footprints(hosts)
   const refused = await site.run(['snapshot restore', file])
@@ -70,66 +70,57 @@ test.runIf(included).each(tried)('%s: restores a snapshot after down', { timeout
 
 const wal = { data: '/var/lib/etcd', wal: '/var/lib/etcd-wal' }
 
-test.runIf(included)(
-  'after a killed restore other commands are refused, and the same command with the same snapshot finishes',
-  async () => {
-    const { site, file } = await siteWithSnapshot('3.6.16', { paths: wal })
-    const later = join(site.folder, 'later.db')
-    await expectDone(site.run(['snapshot save', later]))
-    await expectDone(site.run(['down', '--yes']))
-    const controller = startEtcdDeploy(['snapshot', 'restore', file, '-i', site.file, '--json'], site.env)
-    await controller.printed(/"type":"change-end".*restore the snapshot/)
-    controller.signal('SIGKILL')
-    await controller.ended
-    const up = await site.run('up')
-    expect(up.code, eventText(up)).toBe(3)
-    expect(problemText(up)).toMatch(/snapshot restore is unfinished[^]*etcd-deploy snapshot restore \/.*backup\.db/)
-    const other = await site.run(['snapshot restore', later])
-    expect(other.code, eventText(other)).toBe(3)
-    expect(problemText(other)).toMatch(/unfinished restore uses another snapshot than [^]*backup\.db/)
-    await expectDone(site.run(['snapshot restore', file]))
-    await expectDataOfSnapshot()
-    expect(await hostOutput('node1', 'ls /var/lib/etcd-wal/member')).toMatch(/\.wal/)
-    site.remove()
-  },
-)
+test('after a killed restore other commands are refused, and the same command with the same snapshot finishes', async () => {
+  const { site, file } = await siteWithSnapshot('3.6.16', { paths: wal })
+  const later = join(site.folder, 'later.db')
+  await expectDone(site.run(['snapshot save', later]))
+  await expectDone(site.run(['down', '--yes']))
+  const controller = startEtcdDeploy(['snapshot', 'restore', file, '-i', site.file, '--json'], site.env)
+  await controller.printed(/"type":"change-end".*restore the snapshot/)
+  controller.signal('SIGKILL')
+  await controller.ended
+  const up = await site.run('up')
+  expect(up.code, eventText(up)).toBe(3)
+  expect(problemText(up)).toMatch(/snapshot restore is unfinished[^]*etcd-deploy snapshot restore \/.*backup\.db/)
+  const other = await site.run(['snapshot restore', later])
+  expect(other.code, eventText(other)).toBe(3)
+  expect(problemText(other)).toMatch(/unfinished restore uses another snapshot than [^]*backup\.db/)
+  await expectDone(site.run(['snapshot restore', file]))
+  await expectDataOfSnapshot()
+  expect(await hostOutput('node1', 'ls /var/lib/etcd-wal/member')).toMatch(/\.wal/)
+  site.remove()
+})
 
-test.runIf(included)(
-  'after a permanent quorum loss, the database file of the last member restores the cluster',
-  async () => {
-    const { site } = await siteWithSnapshot('3.6.16')
-    await labReset(['node2', 'node3'])
-    await expectDone(site.run(['down', '--yes']))
-    const copy = join(site.folder, 'db')
-    writeFileSync(copy, Buffer.from(await hostOutput('node1', 'base64 /var/lib/etcd/member.*/snap/db'), 'base64'))
-    const unproven = await site.run(['snapshot restore', copy])
-    expect(unproven.code, eventText(unproven)).toBe(1)
-    expect(problemText(unproven)).toMatch(/no SHA-256 at its end[^]*--skip-hash-check/)
-    await expectDone(site.run(['snapshot restore', copy, '--skip-hash-check']))
-    expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('after\n')
-    site.remove()
-  },
-)
+test('after a permanent quorum loss, the database file of the last member restores the cluster', async () => {
+  const { site } = await siteWithSnapshot('3.6.16')
+  await labReset(['node2', 'node3'])
+  await expectDone(site.run(['down', '--yes']))
+  const copy = join(site.folder, 'db')
+  writeFileSync(copy, Buffer.from(await hostOutput('node1', 'base64 /var/lib/etcd/member.*/snap/db'), 'base64'))
+  const unproven = await site.run(['snapshot restore', copy])
+  expect(unproven.code, eventText(unproven)).toBe(1)
+  expect(problemText(unproven)).toMatch(/no SHA-256 at its end[^]*--skip-hash-check/)
+  await expectDone(site.run(['snapshot restore', copy, '--skip-hash-check']))
+  expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('after\n')
+  site.remove()
+})
 
-test.runIf(included)(
-  'if two hosts die permanently during a paused CA rotation, the third member continues alone, and the rotation completes',
-  async () => {
-    const site = await newCluster(hosts)
-    await hostOutput('node1', 'etcdctl put kept yes')
-    const paused = await site.run(['rotate-certs', '--ca', '--no-snapshot'])
-    expect(paused.code, eventText(paused)).toBe(0)
-    const [node1] = Object.entries(site.inventory.nodes)
-    site.edit({ nodes: Object.fromEntries([node1!]) })
-    await hostOutput('node2', 'systemctl disable --now etcd')
-    await hostOutput('node3', 'systemctl disable --now etcd')
-    const down = await site.run(['down', '--yes'])
-    expect(down.code, eventText(down)).toBe(0)
-    const copy = join(site.folder, 'db')
-    writeFileSync(copy, Buffer.from(await hostOutput('node1', 'base64 /var/lib/etcd/member.*/snap/db'), 'base64'))
-    await expectDone(site.run(['snapshot restore', copy, '--skip-hash-check']))
-    expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
-    await expectDone(site.run(['rotate-certs', '--ca', '--no-pause', '--allow-downtime', '--no-snapshot']))
-    await expectDone(site.run('status'))
-    site.remove()
-  },
-)
+test('if two hosts die permanently during a paused CA rotation, the third member continues alone, and the rotation completes', async () => {
+  const site = await newCluster(hosts)
+  await hostOutput('node1', 'etcdctl put kept yes')
+  const paused = await site.run(['rotate-certs', '--ca', '--no-snapshot'])
+  expect(paused.code, eventText(paused)).toBe(0)
+  const [node1] = Object.entries(site.inventory.nodes)
+  site.edit({ nodes: Object.fromEntries([node1!]) })
+  await hostOutput('node2', 'systemctl disable --now etcd')
+  await hostOutput('node3', 'systemctl disable --now etcd')
+  const down = await site.run(['down', '--yes'])
+  expect(down.code, eventText(down)).toBe(0)
+  const copy = join(site.folder, 'db')
+  writeFileSync(copy, Buffer.from(await hostOutput('node1', 'base64 /var/lib/etcd/member.*/snap/db'), 'base64'))
+  await expectDone(site.run(['snapshot restore', copy, '--skip-hash-check']))
+  expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+  await expectDone(site.run(['rotate-certs', '--ca', '--no-pause', '--allow-downtime', '--no-snapshot']))
+  await expectDone(site.run('status'))
+  site.remove()
+})

@@ -8,12 +8,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { atLeast } from '../../../src/etcd/versions.ts'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
-import { testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { leadership } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone } from '../support/run-events.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const program = fileURLToPath(import.meta.resolve('../../../bin/etcd-deploy.js'))
@@ -150,8 +150,10 @@ const modes = ['off', 'server', 'mutual'] as const
 /** Gives each version one mode. The tools differ between some versions, and each kind of tool gets every mode. */
 const cells = ready.map(({ version }, index) => ({ version, mode: modes[index % modes.length] ?? 'off' }))
 
-const seed = testSeed()
-const drawn = cells.filter((_, index) => process.env['FULL'] === '1' || (index + seed) % 3 === 0)
+const drawn = cases(
+  cells.filter(({ version }) => version === '3.6.16'),
+  cells.filter(({ version }) => version !== '3.6.16'),
+)
 
 test.each(drawn)(
   'etcd $version, TLS $mode: takes a snapshot, and status reports no problem',

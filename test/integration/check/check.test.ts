@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { CheckJson } from '../../../src/features/check/model.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { cutPort, healPorts, hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -47,7 +46,7 @@ async function end(): Promise<void> {
 
 const limited = { host: 'node2', message: expect.stringMatching(/too slow.*a cgroup limits/), next: expect.any(Array) }
 
-describe.runIf(isIncluded('check'))('check', { timeout: 240_000 }, () => {
+describe('check', { timeout: 240_000 }, () => {
   beforeAll(async () => {
     await labReset(hosts)
     site = await newSite({ nodes: hosts, settings: { 'heartbeat-interval': 20, 'election-timeout': '200ms' } })
@@ -104,7 +103,7 @@ describe.runIf(isIncluded('check'))('check', { timeout: 240_000 }, () => {
   })
 })
 
-describe.runIf(isIncluded('check under load'))('check --load', { timeout: 300_000 }, () => {
+describe('check --load', { timeout: 300_000 }, () => {
   beforeAll(async () => {
     site = await newCluster(hosts, { settings: { 'quota-backend-bytes': '64MiB' } })
     await hostOutput('node1', 'etcdctl put kept yes')

@@ -9,17 +9,11 @@ import { guides } from './guides.ts'
 import { members } from './members.ts'
 import { readerAt, type Reader } from './reader.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 type PagesOf = (site: Site, reader: Reader) => Record<string, Followed>
 
 /** Each group has its own directory and home. Each of its pages continues with the cluster of the previous page. */
-const groups = await Promise.all([
-  group('docs: every day', everyDay),
-  group('docs: every day', guides),
-  group('docs: certificates', certificates),
-  group('docs: members', members),
-])
+const groups = await Promise.all([group(everyDay), group(guides), group(certificates), group(members)])
 const all = groups.flatMap(({ followed }) => followed)
 
 afterAll(() => groups.forEach(({ site }) => site.remove()))
@@ -29,8 +23,8 @@ test('every page with commands is followed, and no expectation is about a comman
   expect(all.flatMap(([page, followed]) => outdated(page, followed))).toEqual([])
 })
 
-for (const { included, reader, followed } of groups)
-  describe.runIf(included)('each command works in the order of the page', () => {
+for (const { reader, followed } of groups)
+  describe('each command works in the order of the page', () => {
     beforeAll(async () => {
       await labUp({ hosts: 5 })
       reader.moveIn()
@@ -40,8 +34,8 @@ for (const { included, reader, followed } of groups)
     test.each(followed)('%s', { timeout: 600_000 }, (page, expected) => follow(page, reader, expected))
   })
 
-async function group(turn: Parameters<typeof isIncluded>[0], pagesOf: PagesOf) {
+async function group(pagesOf: PagesOf) {
   const site = await newSite({ nodes: ['node1', 'node2', 'node3'], cluster: 'prod' })
   const reader = readerAt(site)
-  return { included: isIncluded(turn), site, reader, followed: Object.entries(pagesOf(site, reader)) }
+  return { site, reader, followed: Object.entries(pagesOf(site, reader)) }
 }

@@ -4,7 +4,6 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { allowReboots } from '../support/reboots.ts'
 import { eventText, expectDone, problemText, stoppedMembers } from '../support/run-events.ts'
@@ -30,7 +29,7 @@ async function rolling(code: number, ...args: string[]): Promise<Run> {
 
 const onAll = (command: string): Promise<string[]> => Promise.all(hosts.map((host) => hostOutput(host, command)))
 
-describe.runIf(isIncluded('exec --rolling'))('exec --rolling', { timeout }, () => {
+describe('exec --rolling', { timeout }, () => {
   onNewCluster()
 
   test('does not begin while a member is stopped', async () => {
@@ -93,7 +92,7 @@ describe.runIf(isIncluded('exec --rolling'))('exec --rolling', { timeout }, () =
   })
 })
 
-describe.runIf(isIncluded('exec --rolling --reboot'))('reboots', { timeout }, () => {
+describe('reboots', { timeout }, () => {
   onNewCluster()
   beforeAll(() => allowReboots(hosts))
 

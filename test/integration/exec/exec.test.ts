@@ -6,10 +6,8 @@ import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, startHost, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
-const included = isIncluded('exec and logs')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const program = fileURLToPath(import.meta.resolve('../../../bin/etcd-deploy.js'))
 let site: Site
@@ -37,7 +35,7 @@ async function interrupted(args: string[]): Promise<{ code: number | null; stdou
   return { code: await ended, stdout }
 }
 
-describe.runIf(included)('exec', () => {
+describe('exec', () => {
   test('runs as the SSH user, and as root with --sudo', async () => {
     expect(sorted((await run('exec', ['--', 'id', '-un'])).stdout)).toEqual(hosts.map((host) => `${host} | deploy`))
     expect(sorted((await run('exec', ['--sudo', '--', 'id', '-un'])).stdout)).toEqual(
@@ -124,7 +122,7 @@ describe.runIf(included)('exec', () => {
   })
 })
 
-describe.runIf(included)('logs', () => {
+describe('logs', () => {
   test('prints the journal of every host, read by deploy with sudo', async () => {
     const { code, stdout, stderr } = await run('logs', [])
     expect(code, stderr).toBe(0)

@@ -1,7 +1,6 @@
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { cutPort, healPorts, hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { gatewayOf } from '../support/gateway.ts'
-import { includedKinds } from '../support/is-included.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite, type SiteOptions } from '../support/site.ts'
 import { cannotThrottle, throttleDisk } from '../support/slow-disk.ts'
@@ -9,7 +8,6 @@ import { patiently, prometheusPackages, watch } from './prometheus.ts'
 import { whileWriting } from './writes.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const has = includedKinds('alerts', ['backups', 'space', 'links', 'quorum', 'latency'])
 const long = { timeout: 480_000 }
 
 beforeEach(async ({ skip }) => {
@@ -37,7 +35,7 @@ async function watched(options: Partial<SiteOptions>) {
   return { site, ...prometheus, expectOnly }
 }
 
-test.runIf(has('backups'))('backups, certificates and the dashboard', long, async () => {
+test('backups, certificates and the dashboard', long, async () => {
   const backup = { every: '6h', test: '7d', copyWith: ['true', '{file}'], keep: { last: 1, daily: 0, weekly: 0 } }
   const { site, cron, publish, query, panels, expectOnly, expectAlerts } = await watched({ backup })
   await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl stop etcd-backup.timer')))
@@ -76,7 +74,7 @@ test.runIf(has('backups'))('backups, certificates and the dashboard', long, asyn
   await expectOnly('etcdStatusMetricsMissing')
 })
 
-test.runIf(has('space'))('a full database and alarms, but no cancelled watches', long, async () => {
+test('a full database and alarms, but no cancelled watches', long, async () => {
   const { site, cron, query, expectOnly, expectAlerts } = await watched({
     settings: { 'quota-backend-bytes': '160MiB' },
   })
@@ -109,7 +107,7 @@ test.runIf(has('space'))('a full database and alarms, but no cancelled watches',
   await expectAlerts(['etcdAlarmCorrupt'])
 })
 
-test.runIf(has('links'))('a peer link that fails in one direction', long, async () => {
+test('a peer link that fails in one direction', long, async () => {
   const { rules, query, alerts, expectOnly } = await watched({
     settings: { 'listen-metrics-urls': 'https://0.0.0.0:2381' },
   })
@@ -129,7 +127,7 @@ test.runIf(has('links'))('a peer link that fails in one direction', long, async 
   await expect.poll(() => links('[30s]'), patiently).toEqual([])
 })
 
-test.runIf(has('quorum'))('elections, a stopped member and quorum loss', long, async () => {
+test('elections, a stopped member and quorum loss', long, async () => {
   const { site, expectOnly, expectAlerts } = await watched({
     settings: { 'listen-metrics-urls': 'http://0.0.0.0:2381' },
   })
@@ -150,7 +148,7 @@ test.runIf(has('quorum'))('elections, a stopped member and quorum loss', long, a
   await expectAlerts(['etcdHighNumberOfFailedProposals node1'], '[30s]')
 })
 
-test.runIf(has('latency'))('a slow disk and a slow peer', long, async ({ skip }) => {
+test('a slow disk and a slow peer', long, async ({ skip }) => {
   const { site, query, alerts, expectAlerts } = await watched({ settings: { metrics: 'extensive' } })
   await expect.poll(() => alerts('[10s]'), patiently).toEqual([])
   const ofFastDisk = async (): Promise<string[]> =>

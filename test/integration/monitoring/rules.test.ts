@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { stringify } from 'yaml'
-import { isIncluded } from '../support/is-included.ts'
 import { newSite } from '../support/site.ts'
 import { prometheusPackages, promtool, writeMonitoring } from './prometheus.ts'
 
@@ -98,7 +97,7 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
   ['etcdBackupNotTested warning', 120, backup('tested')],
 ]
 
-test.runIf(isIncluded('alerts'))('every rule fires after its duration, and not before', async ({ skip }) => {
+test('every rule fires after its duration, and not before', async ({ skip }) => {
   const packages = await prometheusPackages()
   if ('reason' in packages) skip(packages.reason)
   const site = await newSite({

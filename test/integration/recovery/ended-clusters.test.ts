@@ -5,14 +5,12 @@ import { hostOutput, labHost, labReset, pauseHost, unpauseHost, type NodeName } 
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const [lost, fresh]: [NodeName[], NodeName] = [['node1', 'node2'], 'node3']
-const included = isIncluded('ended clusters')
 
 afterAll(async () => {
-  if (included) await labReset(hosts)
+  await labReset(hosts)
 })
 
 async function warningsOf(site: Site): Promise<string[]> {
@@ -21,7 +19,7 @@ async function warningsOf(site: Site): Promise<string[]> {
   return warnings.map(({ message, next }) => [message, ...next].join('\n'))
 }
 
-test.runIf(included)(
+test(
   'members whose hosts were unreachable when their cluster ended are reported until they are stopped permanently',
   { timeout: 300_000 },
   async () => {

@@ -4,7 +4,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { hideHosts, nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { advised, dataOn, expectEnd, expectRefused, killAfter, putKeys } from '../support/restores.ts'
@@ -12,7 +11,7 @@ import { expectDone } from '../support/run-events.ts'
 import { copyFolder, newSite } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 
-test.runIf(isIncluded('checks before a restore'))(
+test(
   'recover refuses before it stops the survivor, and then works with an old pki/, without a secret and without a new host',
   { timeout: 400_000 },
   async () => {
@@ -77,7 +76,7 @@ test.runIf(isIncluded('checks before a restore'))(
   },
 )
 
-test.runIf(isIncluded('checks before a restore'))(
+test(
   'with only a learner left, status counts no healthy voter, and its advice leads to a new cluster',
   { timeout: 240_000 },
   async () => {

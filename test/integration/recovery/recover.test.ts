@@ -8,12 +8,12 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { clientsAt } from '../support/cluster.ts'
-import { includedKinds, isIncluded } from '../support/is-included.ts'
 import { hideHosts, nodesInFile, ownEtcdctl, untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, notesOf, problemText } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
+import { cases } from '../support/tier.ts'
 
 const three: NodeName[] = ['node1', 'node2', 'node3']
 const lost: NodeName[] = ['node2', 'node3']
@@ -21,78 +21,70 @@ const recover = ['recover', '--gone', 'node2,node3', '--yes']
 const long = { timeout: 600_000 }
 const database = '/var/lib/etcd/member/snap/db'
 
-test.runIf(isIncluded('recover: two of three hosts'))(
-  'one survivor forms a new cluster, and the dead hosts are stopped when they return',
-  long,
-  async () => {
-    const site = await clusterOn(three)
-    await put('node1', 'kept')
-    const before = await statusOf(site)
-    const inode = await hostOutput('node1', `stat -c %i ${database}`)
-    // The lost hosts keep the record of this operation.
-    await site.run(['exec', '--rolling', '--', 'true'], { killAt: 2 })
-    await hostOutput('node3', 'test -e /var/lib/etcd-deploy/etcd/operation.json')
-    await Promise.all(lost.map(killHost))
-    await untilLeaderless('node1')
-    expect((await site.run('status')).stdout).toContain('etcd-deploy recover --gone node2,node3')
-    await expectEnd(
-      site,
-      ['recover', '--yes'],
-      3,
-      /found node1: revision 2[^]*broken network[^]*recover --gone node2,node3/,
-    )
-    await expectEnd(
-      site,
-      recover,
-      0,
-      /source: node1: revision 2, 1 key[^]*writes that node2, node3 acknowledged may be missing/,
-    )
-    expect(await keysOn('node1')).toEqual(['kept'])
-    expect(nodesInFile(site)).toEqual(['node1'])
-    expect(await hostOutput('node1', 'stat -c %i /var/lib/etcd/member.2*/snap/db')).toBe(inode)
-    expect((await onHost('node1', 'timeout 10 etcdctl watch kept --rev 3')).stderr).toContain('has been compacted')
-    const after = await statusOf(site)
-    expect(after).toMatchObject({ exitCode: 0, revision: 1_000_000_002 })
-    expect(after.clusterId).not.toBe(before.clusterId)
-    await expectEnd(site, ['member remove', 'node2'], 1, /if the host no longer exists/)
+test('one survivor forms a new cluster, and the dead hosts are stopped when they return', long, async () => {
+  const site = await clusterOn(three)
+  await put('node1', 'kept')
+  const before = await statusOf(site)
+  const inode = await hostOutput('node1', `stat -c %i ${database}`)
+  // The lost hosts keep the record of this operation.
+  await site.run(['exec', '--rolling', '--', 'true'], { killAt: 2 })
+  await hostOutput('node3', 'test -e /var/lib/etcd-deploy/etcd/operation.json')
+  await Promise.all(lost.map(killHost))
+  await untilLeaderless('node1')
+  expect((await site.run('status')).stdout).toContain('etcd-deploy recover --gone node2,node3')
+  await expectEnd(
+    site,
+    ['recover', '--yes'],
+    3,
+    /found node1: revision 2[^]*broken network[^]*recover --gone node2,node3/,
+  )
+  await expectEnd(
+    site,
+    recover,
+    0,
+    /source: node1: revision 2, 1 key[^]*writes that node2, node3 acknowledged may be missing/,
+  )
+  expect(await keysOn('node1')).toEqual(['kept'])
+  expect(nodesInFile(site)).toEqual(['node1'])
+  expect(await hostOutput('node1', 'stat -c %i /var/lib/etcd/member.2*/snap/db')).toBe(inode)
+  expect((await onHost('node1', 'timeout 10 etcdctl watch kept --rev 3')).stderr).toContain('has been compacted')
+  const after = await statusOf(site)
+  expect(after).toMatchObject({ exitCode: 0, revision: 1_000_000_002 })
+  expect(after.clusterId).not.toBe(before.clusterId)
+  await expectEnd(site, ['member remove', 'node2'], 1, /if the host no longer exists/)
 
-    const writer = await writerOn(site, lost)
-    await bootHost('node2')
-    await expect
-      .poll(async () => errorsOf(await statusOf(site)), { timeout: 60_000 })
-      .toEqual([expect.stringMatching(/^node2 .* is back/)])
-    await bootHost('node3')
-    await put('node3', 'split')
-    const both = await statusOf(site)
-    expect([both.exitCode, ...errorsOf(both)]).toEqual([
-      1,
-      ...lost.map(() => expect.stringContaining('serves clients')),
-    ])
-    await expectEnd(site, ['up'], 1, /is back[^]*member remove node2[^]*member remove node3/)
-    await expectEnd(site, recover, 3, /sees a leader[^]*is back/)
-    // The user has entered the hosts again too early.
-    const recovered = readFileSync(site.file)
-    site.edit({})
-    const early = await statusOf(site)
-    expect(early).toMatchObject({ exitCode: 1, operation: null, members: [{ name: 'node1', role: 'leader' }] })
-    expect(errorsOf(early)).toEqual(errorsOf(both))
-    await expectEnd(site, ['status', '--deep'], 1, /is back/)
-    await expectEnd(site, ['member add', ...lost, '--yes'], 3, /member remove node2/)
-    await expectEnd(site, ['up'], 3, /member remove node2/)
-    writeFileSync(site.file, recovered)
-    await expectDone(site.run(['member remove', 'node2']))
-    await expectDone(site.run(['member remove', labHost('node3').address]))
-    for (const host of lost)
-      expect(await hostOutput(host, 'pgrep -x etcd; ls /var/lib/etcd')).toMatch(/^member\.2\S+\n$/)
-    expect((await storeOf(site)).ended).toEqual([])
-    expectUnharmed(await writer.stop(), { longestGapMs: 5000 })
-    site.edit({})
-    await expectDone(site.run(['member add', ...lost, '--yes']))
-    expect((await statusOf(site)).exitCode).toBe(0)
-  },
-)
+  const writer = await writerOn(site, lost)
+  await bootHost('node2')
+  await expect
+    .poll(async () => errorsOf(await statusOf(site)), { timeout: 60_000 })
+    .toEqual([expect.stringMatching(/^node2 .* is back/)])
+  await bootHost('node3')
+  await put('node3', 'split')
+  const both = await statusOf(site)
+  expect([both.exitCode, ...errorsOf(both)]).toEqual([1, ...lost.map(() => expect.stringContaining('serves clients'))])
+  await expectEnd(site, ['up'], 1, /is back[^]*member remove node2[^]*member remove node3/)
+  await expectEnd(site, recover, 3, /sees a leader[^]*is back/)
+  // The user has entered the hosts again too early.
+  const recovered = readFileSync(site.file)
+  site.edit({})
+  const early = await statusOf(site)
+  expect(early).toMatchObject({ exitCode: 1, operation: null, members: [{ name: 'node1', role: 'leader' }] })
+  expect(errorsOf(early)).toEqual(errorsOf(both))
+  await expectEnd(site, ['status', '--deep'], 1, /is back/)
+  await expectEnd(site, ['member add', ...lost, '--yes'], 3, /member remove node2/)
+  await expectEnd(site, ['up'], 3, /member remove node2/)
+  writeFileSync(site.file, recovered)
+  await expectDone(site.run(['member remove', 'node2']))
+  await expectDone(site.run(['member remove', labHost('node3').address]))
+  for (const host of lost) expect(await hostOutput(host, 'pgrep -x etcd; ls /var/lib/etcd')).toMatch(/^member\.2\S+\n$/)
+  expect((await storeOf(site)).ended).toEqual([])
+  expectUnharmed(await writer.stop(), { longestGapMs: 5000 })
+  site.edit({})
+  await expectDone(site.run(['member add', ...lost, '--yes']))
+  expect((await statusOf(site)).exitCode).toBe(0)
+})
 
-test.runIf(isIncluded('recover: three of five hosts'))(
+test(
   'of two survivors the higher revision wins, not the higher term, and a new host starts with them',
   long,
   async () => {
@@ -132,80 +124,66 @@ test.runIf(isIncluded('recover: three of five hosts'))(
   },
 )
 
-test.runIf(isIncluded('recover: hidden majority'))(
-  'a majority that serves beyond a broken network loses no write',
-  long,
-  async () => {
-    const site = await clusterOn(three)
-    const writer = await writerOn(site, ['node1'])
-    const showSsh = await hideHosts(lost, '22')
-    await expectEnd(site, recover, 3, /node1 sees a leader/)
-    await cutPort('node1', 2380)
-    await untilLeaderless('node1')
-    await expectEnd(site, recover, 3, /not gone: it answers clients/)
-    await cutPort('node1', 2379, 'out')
-    await expectEnd(
-      site,
-      ['recover', '--gone', 'node2', '--yes'],
-      3,
-      /node3 \S+ cannot be reached, but may still serve/,
-    )
+test('a majority that serves beyond a broken network loses no write', long, async () => {
+  const site = await clusterOn(three)
+  const writer = await writerOn(site, ['node1'])
+  const showSsh = await hideHosts(lost, '22')
+  await expectEnd(site, recover, 3, /node1 sees a leader/)
+  await cutPort('node1', 2380)
+  await untilLeaderless('node1')
+  await expectEnd(site, recover, 3, /not gone: it answers clients/)
+  await cutPort('node1', 2379, 'out')
+  await expectEnd(site, ['recover', '--gone', 'node2', '--yes'], 3, /node3 \S+ cannot be reached, but may still serve/)
 
-    // The user is wrong, and the run is interrupted. The stopped survivor finds the leader when the next run starts it.
-    const inventory = readFileSync(site.file, 'utf8')
-    await site.run(recover, { killAtStep: 'run' })
-    expect(nodesInFile(site)).toEqual(['node1'])
-    await healPorts('node1')
-    await cutPort('node1', 2379, 'out')
-    await expectEnd(site, recover, 3, /apply its log[^]*node1 sees a leader/)
-    await Promise.all([showSsh(), healPorts('node1')])
-    await expectDone(site.run(['recover', '--abort', '--yes']))
-    expect(readFileSync(site.file, 'utf8')).toBe(inventory)
-    await expectDone(site.run('up'))
-    writer.use(await clientsAt(site, {}))
-    expectUnharmed(await writer.stop(), { failed: Infinity })
-  },
-)
+  // The user is wrong, and the run is interrupted. The stopped survivor finds the leader when the next run starts it.
+  const inventory = readFileSync(site.file, 'utf8')
+  await site.run(recover, { killAtStep: 'run' })
+  expect(nodesInFile(site)).toEqual(['node1'])
+  await healPorts('node1')
+  await cutPort('node1', 2379, 'out')
+  await expectEnd(site, recover, 3, /apply its log[^]*node1 sees a leader/)
+  await Promise.all([showSsh(), healPorts('node1')])
+  await expectDone(site.run(['recover', '--abort', '--yes']))
+  expect(readFileSync(site.file, 'utf8')).toBe(inventory)
+  await expectDone(site.run('up'))
+  writer.use(await clientsAt(site, {}))
+  expectUnharmed(await writer.stop(), { failed: Infinity })
+})
 
-test.runIf(isIncluded('recover: no survivor'))(
-  'without intact data the newest backup is restored, and without hosts a copy of it',
-  long,
-  async () => {
-    const pair: NodeName[] = ['node1', 'node2']
-    const site = await clusterOn(pair, { backup: { every: '6h' } }, ['node3'])
-    const file = join(site.folder, 'copy.db')
-    await put('node1', 'saved')
-    await expectDone(site.run('backup now'))
-    await expectDone(site.run(['snapshot save', file]))
-    await expectDone(site.run(['stop', '--yes']))
-    await expectEnd(site, ['recover', '--yes'], 3, /enough members have their data[^]*etcd-deploy start/)
-    await hostOutput('node2', 'rm -r /var/lib/etcd/member')
-    await hostOutput('node1', `dd if=/dev/zero of=${database} bs=4096 count=2 conv=notrunc`)
-    await expectEnd(
-      site,
-      ['recover', '--yes'],
-      3,
-      /node1 may be damaged[^]*at revision 2: etcd-deploy recover .*--from 2/,
-    )
-    await hostOutput('node1', 'rm -r /var/lib/etcd/member')
-    await expectEnd(site, ['recover', '--yes'], 0, /source: backup .*revision 2/)
-    expect(await keysOn('node2')).toEqual(['saved'])
+test('without intact data the newest backup is restored, and without hosts a copy of it', long, async () => {
+  const pair: NodeName[] = ['node1', 'node2']
+  const site = await clusterOn(pair, { backup: { every: '6h' } }, ['node3'])
+  const file = join(site.folder, 'copy.db')
+  await put('node1', 'saved')
+  await expectDone(site.run('backup now'))
+  await expectDone(site.run(['snapshot save', file]))
+  await expectDone(site.run(['stop', '--yes']))
+  await expectEnd(site, ['recover', '--yes'], 3, /enough members have their data[^]*etcd-deploy start/)
+  await hostOutput('node2', 'rm -r /var/lib/etcd/member')
+  await hostOutput('node1', `dd if=/dev/zero of=${database} bs=4096 count=2 conv=notrunc`)
+  await expectEnd(
+    site,
+    ['recover', '--yes'],
+    3,
+    /node1 may be damaged[^]*at revision 2: etcd-deploy recover .*--from 2/,
+  )
+  await hostOutput('node1', 'rm -r /var/lib/etcd/member')
+  await expectEnd(site, ['recover', '--yes'], 0, /source: backup .*revision 2/)
+  expect(await keysOn('node2')).toEqual(['saved'])
 
-    await Promise.all(pair.map(killHost))
-    await expectEnd(site, ['recover'], 3, /enter new ones[^]*recover --gone node1,node2 --from FILE/)
-    site.edit({ nodes: { node3: { address: labHost('node3').address } } })
-    await expectEnd(site, ['recover'], 3, /no host has data[^]*recover --gone node1,node2 .*--from FILE/)
-    writeFileSync(`${file}.gz`, gzipSync(readFileSync(file)))
-    await expectDone(site.run(['recover', '--gone', 'node1,node2', '--from', `${file}.gz`, '--yes']))
-    expect(await keysOn('node3')).toEqual(['saved'])
-  },
-)
+  await Promise.all(pair.map(killHost))
+  await expectEnd(site, ['recover'], 3, /enter new ones[^]*recover --gone node1,node2 --from FILE/)
+  site.edit({ nodes: { node3: { address: labHost('node3').address } } })
+  await expectEnd(site, ['recover'], 3, /no host has data[^]*recover --gone node1,node2 .*--from FILE/)
+  writeFileSync(`${file}.gz`, gzipSync(readFileSync(file)))
+  await expectDone(site.run(['recover', '--gone', 'node1,node2', '--from', `${file}.gz`, '--yes']))
+  expect(await keysOn('node3')).toEqual(['saved'])
+})
 
-const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.16', '3.7.3']
-const isDrawn = includedKinds('recover by version', versions)
+const versions = cases(['3.6.16'], ['3.3.25', '3.4.23', '3.5.30', '3.7.3'])
 
 for (const version of versions)
-  test.runIf(isDrawn(version))(`etcd ${version}: a crashed survivor applies its log first`, long, async () => {
+  test(`etcd ${version}: a crashed survivor applies its log first`, long, async () => {
     const site = await clusterOn(three, { version })
     await put('node1', 'early')
     await hostOutput('node1', `systemctl stop etcd && cp -a ${database} /root/db && systemctl start etcd`)

@@ -1,45 +1,42 @@
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
-import { testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, stoppedMembers, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('quota and alarms')
 const { ready } = await prepareReleases()
 const versions = ready.map(({ version }) => version)
-const tried = process.env['FULL'] === '1' ? versions : [versions[testSeed() % versions.length] ?? '']
+const tried = cases(
+  ['3.6.16'],
+  versions.filter((version) => version !== '3.6.16'),
+)
 
 afterAll(async () => {
-  if (included) await labReset(hosts)
+  await labReset(hosts)
 })
 
-test.runIf(included)(
-  'a quota that is smaller than the database is refused before the first change',
-  { timeout: 180_000 },
-  async () => {
-    const site = await newCluster(hosts, { settings: { 'quota-backend-bytes': '1GiB' } })
-    const fill = 'head -c 1000000 /dev/zero | tr "\\0" x >/tmp/v; for i in $(seq 40); do etcdctl put k$i </tmp/v; done'
-    await hostOutput('node1', fill)
-    const file = join(site.folder, 'backup.db')
-    await expectDone(site.run(['snapshot save', file]))
-    site.edit({ settings: { 'quota-backend-bytes': '20MiB' } })
-    for (const command of [['plan'], ['up'], ['snapshot restore', file]]) {
-      const run = await site.run(command)
-      expect(run.code, eventText(run)).toBe(3)
-      expect(stoppedMembers(run)).toEqual([])
-      expect(problemText(run), command[0]).toMatch(/has \d\d MiB, more than the quota of 20 MiB in the inventory/)
-    }
-    expect(await hostOutput('node1', 'etcdctl put still works')).toBe('OK\n')
-    site.remove()
-  },
-)
+test('a quota that is smaller than the database is refused before the first change', { timeout: 180_000 }, async () => {
+  const site = await newCluster(hosts, { settings: { 'quota-backend-bytes': '1GiB' } })
+  const fill = 'head -c 1000000 /dev/zero | tr "\\0" x >/tmp/v; for i in $(seq 40); do etcdctl put k$i </tmp/v; done'
+  await hostOutput('node1', fill)
+  const file = join(site.folder, 'backup.db')
+  await expectDone(site.run(['snapshot save', file]))
+  site.edit({ settings: { 'quota-backend-bytes': '20MiB' } })
+  for (const command of [['plan'], ['up'], ['snapshot restore', file]]) {
+    const run = await site.run(command)
+    expect(run.code, eventText(run)).toBe(3)
+    expect(stoppedMembers(run)).toEqual([])
+    expect(problemText(run), command[0]).toMatch(/has \d\d MiB, more than the quota of 20 MiB in the inventory/)
+  }
+  expect(await hostOutput('node1', 'etcdctl put still works')).toBe('OK\n')
+  site.remove()
+})
 
 /** Uses the member's JSON gateway, because etcdctl cannot activate an alarm. */
 async function raise(site: Site, alarm: { memberID: string; alarm: 'CORRUPT' | 'NOSPACE' }): Promise<void> {
@@ -51,7 +48,7 @@ async function statusOf(site: Site): Promise<ClusterStatus> {
   return JSON.parse((await site.run('status')).stdout) as ClusterStatus
 }
 
-test.runIf(included).each(tried)(
+test.each(tried)(
   '%s: while CORRUPT is active, no healthy member is restarted, and the repair works',
   { timeout: 360_000 },
   async (version) => {

@@ -4,14 +4,13 @@ import type { SpaceJson } from '../../../src/features/space/report.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
-import { includedKinds } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, notesOf, problemText, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const versions = ['3.4.23', '3.6.16']
-const isDrawn = includedKinds('repairs under an alarm', versions)
+const versions = cases(['3.6.16'], ['3.4.23'])
 const timeout = 240_000
 let site: Site
 
@@ -47,7 +46,7 @@ async function withoutNode3(work: () => Promise<void>): Promise<void> {
 }
 
 for (const version of versions)
-  describe.runIf(isDrawn(version))(`a full cluster of ${version} that lacks one of three members`, { timeout }, () => {
+  describe(`a full cluster of ${version} that lacks one of three members`, { timeout }, () => {
     beforeAll(async () => {
       site = await newCluster(hosts, { version, settings: { 'quota-backend-bytes': '32MiB' } })
       const leased = 'etcdctl put leased 1 --lease="$(etcdctl lease grant 3600 | cut -d" " -f2)"'

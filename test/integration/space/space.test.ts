@@ -9,14 +9,17 @@ import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
 import { putMegabytes } from '../support/fill-database.ts'
-import { includedKinds, isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const settings = { 'quota-backend-bytes': '32MiB' } as const
-const versions = (await prepareReleases()).ready.map(({ version }) => version)
+const versions = cases(
+  ['3.6.16'],
+  (await prepareReleases()).ready.map(({ version }) => version).filter((version) => version !== '3.6.16'),
+)
 const timeout = 360_000
 let site: Site
 
@@ -43,7 +46,7 @@ async function expectSmall(): Promise<void> {
 
 const changesOf = (run: Run): string[] => eventsOf(run, 'change-begin').map(({ what }) => what)
 
-describe.runIf(isIncluded('space'))('a cluster whose history grows', { timeout }, () => {
+describe('a cluster whose history grows', { timeout }, () => {
   beforeAll(async () => {
     site = await newCluster(hosts, { settings, backup: { every: '6h' } })
     for (const host of hosts) await hostOutput(host, 'systemctl stop etcd-backup.timer')
@@ -100,7 +103,7 @@ describe.runIf(isIncluded('space'))('a cluster whose history grows', { timeout }
   })
 })
 
-describe.runIf(isIncluded('space with faults'))('space --reclaim', { timeout }, () => {
+describe('space --reclaim', { timeout }, () => {
   const tool = '/opt/etcd/bin/etcdutl'
 
   /** Runs shell code before each defragmentation of a stopped member, for the rest of the test. */
@@ -178,9 +181,8 @@ describe.runIf(isIncluded('space with faults'))('space --reclaim', { timeout }, 
   })
 })
 
-const isDrawn = includedKinds('full quota by version', versions)
 for (const version of versions)
-  test.runIf(isDrawn(version))(`${version}: a full cluster accepts writes after one command`, { timeout }, async () => {
+  test(`${version}: a full cluster accepts writes after one command`, { timeout }, async () => {
     site = await newCluster(hosts, { version, settings: { ...settings, 'auto-compaction-retention': '1h' } })
     onTestFinished(removeCluster)
     await putMegabytes(50, 'history')

@@ -7,10 +7,8 @@ import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labReset, onHost, startHost, type NodeName } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('status with faults')
 let site: Site
 
 interface Asked extends Run {
@@ -210,35 +208,29 @@ describe('a cluster', () => {
     expect(status).toMatchObject({ exitCode: 1, quorum: { survives: 1 } })
   })
 
-  test.runIf(included)(
-    'reports a host without power as unreachable, with the reason, and the others as usual',
-    async () => {
-      await killHost('node3')
-      const { status, of, seconds } = await until(({ status: { members } }) => members[2]?.health === 'unreachable', 30)
-      const shown = await table()
-      await startHost('node3')
-      expect(of('node3').trouble).not.toBe('')
-      expect(of('node1').health).toBe('healthy')
-      expect(status).toMatchObject({ exitCode: 1, quorum: { voters: 3, healthy: 2, survives: 0 } })
-      expect(shown).toMatch(/^✖ node3: unreachable: \S/m)
-      expect(seconds).toBeLessThan(15)
-      await until(allWell, 60)
-    },
-  )
+  test('reports a host without power as unreachable, with the reason, and the others as usual', async () => {
+    await killHost('node3')
+    const { status, of, seconds } = await until(({ status: { members } }) => members[2]?.health === 'unreachable', 30)
+    const shown = await table()
+    await startHost('node3')
+    expect(of('node3').trouble).not.toBe('')
+    expect(of('node1').health).toBe('healthy')
+    expect(status).toMatchObject({ exitCode: 1, quorum: { voters: 3, healthy: 2, survives: 0 } })
+    expect(shown).toMatch(/^✖ node3: unreachable: \S/m)
+    expect(seconds).toBeLessThan(15)
+    await until(allWell, 60)
+  })
 
-  test.runIf(included)(
-    'with two of three members stopped it reports the quorum loss and the state of every member',
-    async () => {
-      for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl stop etcd')
-      const { status, of } = await until(({ of }) => of('node1').health === 'unhealthy', 20)
-      expect(status.quorum).toMatchObject({ voters: 3, needed: 2 })
-      expect(status.quorum.survives).toBeLessThan(0)
-      expect([of('node2').health, of('node3').health]).toEqual(['stopped', 'stopped'])
-      expect(await table()).toMatch(/^✖ test: quorum is lost: 2 of 3 needed/)
-      expect((await site.run('up')).code).toBe(0)
-      await until(allWell, 20)
-    },
-  )
+  test('with two of three members stopped it reports the quorum loss and the state of every member', async () => {
+    for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl stop etcd')
+    const { status, of } = await until(({ of }) => of('node1').health === 'unhealthy', 20)
+    expect(status.quorum).toMatchObject({ voters: 3, needed: 2 })
+    expect(status.quorum.survives).toBeLessThan(0)
+    expect([of('node2').health, of('node3').health]).toEqual(['stopped', 'stopped'])
+    expect(await table()).toMatch(/^✖ test: quorum is lost: 2 of 3 needed/)
+    expect((await site.run('up')).code).toBe(0)
+    await until(allWell, 20)
+  })
 })
 
 test('reads the certificates of a host that forbids forwarding directly, and reports that they expire soon', async () => {

@@ -6,9 +6,7 @@ import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { hostOutput, killHost, startHost, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
-import { isIncluded } from '../support/is-included.ts'
 
-const included = isIncluded('status --watch')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const program = fileURLToPath(import.meta.resolve('../../../bin/etcd-deploy.js'))
 let site: Site
@@ -59,7 +57,7 @@ const health = (status: ClusterStatus, name: string): string | undefined =>
   status.members.find((member) => member.name === name)?.health
 const isWell = ({ exitCode }: ClusterStatus): boolean => exitCode === 0
 
-test.runIf(included)('prints a cluster without changes once, and opens one SSH connection to each host', async () => {
+test('prints a cluster without changes once, and opens one SSH connection to each host', async () => {
   const logins = (): Promise<string> =>
     hostOutput('node1', "journalctl -u ssh --grep 'Accepted ' -q --no-pager | grep -c deploy || true")
   const before = Number(await logins())
@@ -72,25 +70,21 @@ test.runIf(included)('prints a cluster without changes once, and opens one SSH c
   expect(await watching.end()).toBe(130)
 })
 
-test.runIf(included)(
-  'reports a member that stops, and a host that fails and recovers',
-  async () => {
-    const watching = watch()
-    await watching.until(isWell)
-    await hostOutput('node2', 'systemctl stop etcd')
-    await watching.until((last) => health(last, 'node2') === 'stopped')
-    await hostOutput('node2', 'systemctl start etcd')
-    await watching.until(isWell)
-    await killHost('node3')
-    await watching.until((last) => last.members.some(({ name, hostReached }) => name === 'node3' && !hostReached))
-    await startHost('node3')
-    await watching.until(isWell)
-    expect(await watching.end()).toBe(130)
-  },
-  180_000,
-)
+test('reports a member that stops, and a host that fails and recovers', async () => {
+  const watching = watch()
+  await watching.until(isWell)
+  await hostOutput('node2', 'systemctl stop etcd')
+  await watching.until((last) => health(last, 'node2') === 'stopped')
+  await hostOutput('node2', 'systemctl start etcd')
+  await watching.until(isWell)
+  await killHost('node3')
+  await watching.until((last) => last.members.some(({ name, hostReached }) => name === 'node3' && !hostReached))
+  await startHost('node3')
+  await watching.until(isWell)
+  expect(await watching.end()).toBe(130)
+}, 180_000)
 
-test.runIf(included)('leaves no process on the hosts after Ctrl-C', async () => {
+test('leaves no process on the hosts after Ctrl-C', async () => {
   const watching = watch('1s')
   await watching.until(isWell)
   await watching.end()
