@@ -1,6 +1,7 @@
 import { defineConfig } from 'vitest/config'
 
 const alias = { 'etcd-deploy': new URL('./src/index.ts', import.meta.url).pathname }
+const setupFiles = 'test/with-features.ts'
 
 export default defineConfig({
   test: {
@@ -9,13 +10,14 @@ export default defineConfig({
       {
         resolve: { alias },
         // Long enough for a machine that has other work: what is slow there is no failure.
-        test: { name: 'unit', include: ['test/unit/**/*.test.ts'], testTimeout: 30_000 },
+        test: { name: 'unit', include: ['test/unit/**/*.test.ts'], setupFiles, testTimeout: 30_000 },
       },
       {
         resolve: { alias },
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
+          setupFiles,
           fileParallelism: false,
           runner: 'test/failures/runner.ts',
           testTimeout: 180_000,

@@ -2,7 +2,7 @@ import { Argument, type Command } from 'commander'
 
 import type { Shell } from './completion-scripts.ts'
 import { exitCode, type ExitCode } from '../base/errors.ts'
-import { helped } from './command-options.ts'
+import { helped } from '../session/command-options.ts'
 
 export function addCompletion(root: Command, end: (code: ExitCode) => void): void {
   const shells: Shell[] = ['bash', 'zsh', 'fish']

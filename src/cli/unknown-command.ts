@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { nearest } from '../base/nearest.ts'
+import { wholeName } from '../session/command-options.ts'
 
 /**
  * Returns an error message if a word is no command. commander does not report it if `--help` follows: it prints the help of the words
@@ -14,11 +15,6 @@ export function unknownCommand(root: Command, args: readonly string[]): string |
     group = command
   }
   return undefined
-}
-
-/** `etcd-deploy snapshot save` */
-export function wholeName(command: Command): string {
-  return command.parent === null ? command.name() : `${wholeName(command.parent)} ${command.name()}`
 }
 
 function messageFor(root: Command, group: Command, word: string): string {
@@ -55,3 +51,5 @@ function suggestions(root: Command, group: Command, word: string): Command[] {
 export function callable(command: Command): Command[] {
   return command.commands.flatMap((each) => (each.commands.length === 0 ? [each] : callable(each)))
 }
+
+export { wholeName }

@@ -2,7 +2,7 @@ import { InvalidArgumentError, type Command } from 'commander'
 
 import type { ExitCode } from '../../base/errors.ts'
 import type { ChangeIpOptions } from './command.ts'
-import { abortable, allowDowntime, noSnapshot, withHostOptions } from '../../cli/command-options.ts'
+import { abortable, allowDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
 
 export function addChangeIp(root: Command, end: (code: ExitCode) => void): void {
   abortable(

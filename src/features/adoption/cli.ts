@@ -2,7 +2,7 @@ import { InvalidArgumentError, type Command } from 'commander'
 
 import type { ExitCode } from '../../base/errors.ts'
 import type { AdoptOptions } from './command.ts'
-import { abortable, allowingDowntime, noSnapshot, withHostOptions } from '../../cli/command-options.ts'
+import { abortable, allowingDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
 
 export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
   abortable(

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 
 import type { ExitCode } from '../../base/errors.ts'
 import type { ChangeOptions, CommonOptions } from '../../session/options.ts'
-import { withHostOptions } from '../../cli/command-options.ts'
+import { withHostOptions } from '../../session/command-options.ts'
 
 export function addBackup(root: Command, end: (code: ExitCode) => void): void {
   const backup = root

@@ -2,7 +2,7 @@ import type { OperationOptions } from '../../session/operation/run.ts'
 import type { Command } from 'commander'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abortable, noSnapshot, withHostOptions } from '../../cli/command-options.ts'
+import { abortable, noSnapshot, withHostOptions } from '../../session/command-options.ts'
 import type { ConsentOptions } from '../adoption/consent.ts'
 import type { ReplaceOptions } from './replace.ts'
 import type { AbortOptions } from '../../session/operation/abort.ts'

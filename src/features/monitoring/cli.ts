@@ -1,25 +1,10 @@
-import { Option, type Command } from 'commander'
+import type { Command } from 'commander'
 
-import type { CheckOptions } from '../check/command.ts'
+import type { ExitCode } from '../../base/errors.ts'
+import { basic, withFile } from '../../session/command-options.ts'
 import type { MonitoringOptions } from './command.ts'
-import { basic, withFile, withHostOptions } from '../../cli/command-options.ts'
 
-/** `check` measures the hosts once, `monitoring` lets Prometheus watch them. */
-export function addMonitoring(root: Command, end: (code: number) => void): void {
-  withHostOptions(root.command('check'), ['check', 'check inventory.ts --write', 'check --load s'])
-    .description('measure disks, network and hardware: do the hosts suit etcd, and for how large a cluster?')
-    .argument('[inventory]', 'inventory file')
-    .option('--write', 'write the recommended heartbeat interval and election timeout into the inventory')
-    .addOption(
-      new Option(
-        '--load <size>',
-        'run the performance check of etcd on the cluster for a minute, then compact',
-      ).choices(['s', 'm', 'l', 'xl']),
-    )
-    .action(async (file: string | undefined, options: CheckOptions) =>
-      end(await (await import('../check/command.ts')).check(withFile(options, file))),
-    )
-
+export function addMonitoring(root: Command, end: (code: ExitCode) => void): void {
   basic(root.command('monitoring'), [
     'monitoring --out monitoring',
     'monitoring prod.ts --out prod --dir /etc/prometheus/prod',

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 
 import type { RecoverOptions } from './command.ts'
 import type { ExitCode } from '../../base/errors.ts'
-import { abortable, withHostOptions } from '../../cli/command-options.ts'
+import { abortable, withHostOptions } from '../../session/command-options.ts'
 
 export function addRecover(root: Command, end: (code: ExitCode) => void): void {
   const examples = ['recover', 'recover --gone node2,node3', 'recover --gone node1,node2,node3 --from backup.db']

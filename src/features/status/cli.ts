@@ -1,9 +1,10 @@
 import { Option, type Command } from 'commander'
 
-import { withHostOptions, withFile } from '../../cli/command-options.ts'
+import type { ExitCode } from '../../base/errors.ts'
+import { withHostOptions, withFile } from '../../session/command-options.ts'
 import type { WatchOptions } from './watch.ts'
 
-export function addStatus(root: Command, end: (code: number) => void): void {
+export function addStatus(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('status'), [
     'status',
     'status inventory.ts --json',

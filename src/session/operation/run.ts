@@ -13,7 +13,7 @@ import { recordedOperation, recordPath, checkUnfinished, abortLine } from '../..
 import { abortOperation, type AbortOptions, type Cancellation } from './abort.ts'
 import { checkController, type Needs } from './check-controller.ts'
 import { intentOf, noteSuspended, type PauseOptions } from './record.ts'
-import { knownOperation, differencesOf, progressOf, type OperationName } from './registry.ts'
+import { knownOperation, differencesOf, progressOf } from './registry.ts'
 import type { ChangeOptions } from '../options.ts'
 import { withoutNewNodes } from '../without-new-nodes.ts'
 import { movesRecorded } from './recorded-places.ts'
@@ -29,7 +29,8 @@ export interface OperationOptions extends ChangeOptions, PauseOptions, AbortOpti
 
 /** A command with several stages that can be resumed after an interruption. `runOperation` calls its functions in this order. */
 export interface Operation {
-  name: OperationName
+  /** As in `operations` of its feature. */
+  name: string
   /** Returns false if the unfinished operation is for another member than the command line names. */
   isMeant?(record: OperationRecord): boolean
   /** For `--abort`, which can cancel the operation before it has changed a member. */
@@ -134,7 +135,7 @@ async function runRecorded(
 ): Promise<Outcome<ObservedState>> {
   const { operation } = about.intent
   const known = await knownOperation(operation)
-  if (known === undefined) throw new Error(`src/session/operation/registry.ts does not know ${operation.name}`)
+  if (known === undefined) throw new Error(`no feature declares the operation ${operation.name}`)
   const moved = movesRecorded(operation).map(({ node }) => node)
   return runStages(withoutNewNodes(session, before, moved), known.stages, options, { ...known.running, ...about })
 }

@@ -16,7 +16,7 @@ async function candidates(...words: string[]): Promise<string[]> {
 }
 
 test.each([
-  [['sta'], ['status', 'start']],
+  [['sta'], ['start', 'status']],
   [
     ['member', 're'],
     ['remove', 'replace'],

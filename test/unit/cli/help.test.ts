@@ -1,7 +1,8 @@
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { program } from '../../../src/cli/program.ts'
-import { callable, wholeName } from '../../../src/cli/unknown-command.ts'
+import { callable } from '../../../src/cli/unknown-command.ts'
+import { wholeName } from '../../../src/session/command-options.ts'
 
 function helpOf(command: Command): string {
   let text = ''

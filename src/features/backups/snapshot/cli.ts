@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 
 import type { ExitCode } from '../../../base/errors.ts'
-import { helped, noSnapshot, withHostOptions } from '../../../cli/command-options.ts'
+import { helped, noSnapshot, withHostOptions } from '../../../session/command-options.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import type { RestoreOptions } from './restore.ts'
 import type { SnapshotTestOptions } from './test.ts'

@@ -6,7 +6,7 @@ import type { ImportOptions } from './import-ca.ts'
 import type { IssueOptions } from './issue.ts'
 import type { ListOptions } from './list.ts'
 import type { RevokeOptions } from './revoke.ts'
-import { acceptNewHostKeys, basic, verbose, withFile } from '../../../cli/command-options.ts'
+import { acceptNewHostKeys, basic, verbose, withFile } from '../../../session/command-options.ts'
 
 export function addCerts(root: Command, end: (code: ExitCode) => void): void {
   const certs = root

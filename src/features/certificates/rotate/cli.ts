@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander'
 
 import type { ExitCode } from '../../../base/errors.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
-import { changing, withFile } from '../../../cli/command-options.ts'
+import { changing, withFile } from '../../../session/command-options.ts'
 import { daysOf } from '../../../session/options.ts'
 import type { RotateOptions } from './command.ts'
 

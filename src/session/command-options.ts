@@ -1,8 +1,7 @@
 import type { Command } from 'commander'
 
 import { usageError } from '../base/errors.ts'
-import type { CommonOptions } from '../session/options.ts'
-import { wholeName } from './unknown-command.ts'
+import type { CommonOptions } from './options.ts'
 
 /** Adds the options that every command with an inventory has. */
 export function basic(command: Command, lines: readonly string[]): Command {
@@ -70,4 +69,9 @@ export function helped(command: Command, lines: readonly string[]): Command {
 
 export function examples(lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ etcd-deploy ${line}`).join('\n')}`
+}
+
+/** `etcd-deploy snapshot save` */
+export function wholeName(command: Command): string {
+  return command.parent === null ? command.name() : `${wholeName(command.parent)} ${command.name()}`
 }

@@ -1,0 +1,33 @@
+import type { Feature } from '../session/feature.ts'
+import { addresses } from './addresses/feature.ts'
+import { adoption } from './adoption/feature.ts'
+import { backups } from './backups/feature.ts'
+import { certificates } from './certificates/feature.ts'
+import { check } from './check/feature.ts'
+import { clients } from './clients/feature.ts'
+import { cluster } from './cluster/feature.ts'
+import { exec } from './exec/feature.ts'
+import { members } from './members/feature.ts'
+import { monitoring } from './monitoring/feature.ts'
+import { recovery } from './recovery/feature.ts'
+import { space } from './space/feature.ts'
+import { status } from './status/feature.ts'
+import { upgrade } from './upgrade/feature.ts'
+
+/** The only list of the features. `--help` shows their commands in this order. */
+export const allFeatures: readonly Feature[] = [
+  cluster,
+  status,
+  members,
+  upgrade,
+  addresses,
+  certificates,
+  clients,
+  backups,
+  recovery,
+  space,
+  check,
+  monitoring,
+  exec,
+  adoption,
+]

@@ -1,0 +1,21 @@
+import { Option, type Command } from 'commander'
+
+import type { ExitCode } from '../../base/errors.ts'
+import { withFile, withHostOptions } from '../../session/command-options.ts'
+import type { CheckOptions } from './command.ts'
+
+export function addCheck(root: Command, end: (code: ExitCode) => void): void {
+  withHostOptions(root.command('check'), ['check', 'check inventory.ts --write', 'check --load s'])
+    .description('measure disks, network and hardware: do the hosts suit etcd, and for how large a cluster?')
+    .argument('[inventory]', 'inventory file')
+    .option('--write', 'write the recommended heartbeat interval and election timeout into the inventory')
+    .addOption(
+      new Option(
+        '--load <size>',
+        'run the performance check of etcd on the cluster for a minute, then compact',
+      ).choices(['s', 'm', 'l', 'xl']),
+    )
+    .action(async (file: string | undefined, options: CheckOptions) =>
+      end(await (await import('./command.ts')).check(withFile(options, file))),
+    )
+}

@@ -1,0 +1,33 @@
+import { Option, type Command } from 'commander'
+
+import type { ExitCode } from '../../base/errors.ts'
+import { basic, withFile } from '../../session/command-options.ts'
+import { programs } from './endpoints/client-settings.ts'
+import type { EndpointsOptions } from './endpoints/command.ts'
+
+export function addEndpoints(root: Command, end: (code: ExitCode) => void): void {
+  basic(root.command('endpoints'), [
+    'endpoints',
+    'endpoints --for etcdctl',
+    'endpoints prod.ts --for kube-apiserver --client apiserver',
+    'endpoints --for kubeadm --dir /etc/kubernetes/pki/etcd',
+    'endpoints --for haproxy --listen 10.0.0.9',
+    'endpoints --for dns --domain etcd.example.com',
+  ])
+    .description(
+      'print the client URLs of the cluster, or with --for the settings of a client program, without connecting to the hosts',
+    )
+    .argument('[inventory]', 'inventory file')
+    .addOption(new Option('--for <program>', 'print the settings of this program, ready to paste').choices(programs))
+    .option(
+      '--client <name>',
+      'client certificate to use (default: for etcdctl the one of the admin, for others the one named like the program, or the only one)',
+    )
+    .option('--dir <dir>', 'directory of ca.crt, NAME.crt and NAME.key on the machine of the client')
+    .option('--listen <address>', 'for haproxy: its address, with an optional port (default: 127.0.0.1:2379)')
+    .option('--domain <domain>', 'for dns: the domain of the SRV records (default: the only DNS name in tls.sans)')
+    .option('--json', 'print one JSON object')
+    .action(async (file: string | undefined, options: EndpointsOptions) =>
+      end(await (await import('./endpoints/command.ts')).endpoints(withFile(options, file))),
+    )
+}

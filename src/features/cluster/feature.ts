@@ -1,0 +1,6 @@
+import type { Feature } from '../../session/feature.ts'
+import { addCluster } from './cli.ts'
+
+export const cluster: Feature = {
+  commands: [addCluster],
+}

@@ -1,0 +1,6 @@
+import type { Feature } from '../../session/feature.ts'
+import { addMonitoring } from './cli.ts'
+
+export const monitoring: Feature = {
+  commands: [addMonitoring],
+}

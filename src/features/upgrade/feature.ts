@@ -1,0 +1,9 @@
+import type { Feature } from '../../session/feature.ts'
+import { addUpgrade } from './cli.ts'
+
+export const upgrade: Feature = {
+  commands: [addUpgrade],
+  operations: {
+    upgrade: { load: async () => (await import('./recorded.ts')).recordedUpgrade },
+  },
+}

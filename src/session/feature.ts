@@ -1,0 +1,29 @@
+import type { Command } from 'commander'
+
+import type { ExitCode } from '../base/errors.ts'
+import type { RecordedOperation } from './operation/recorded.ts'
+
+/** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
+export interface Feature {
+  /** Each function declares commands. Their actions pass the exit code to `end`. */
+  commands: readonly ((root: Command, end: (code: ExitCode) => void) => void)[]
+  /** The operations that the commands record, by the name in their records. */
+  operations?: Readonly<Record<string, OperationKind>>
+}
+
+export interface OperationKind {
+  /** Called only if a record of the operation is found, which is rare. */
+  load(): Promise<RecordedOperation>
+}
+
+let used: readonly Feature[] | undefined
+
+/** Hands the features to the session, before any command runs. */
+export function useFeatures(all: readonly Feature[]): void {
+  used = all
+}
+
+export function features(): readonly Feature[] {
+  if (used === undefined) throw new Error('useFeatures was not called')
+  return used
+}
