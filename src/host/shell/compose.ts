@@ -1,6 +1,6 @@
 import { takePipe, type Beside } from './beside-sudo.ts'
 import type { FilePut, Script } from '../host.ts'
-import { quote } from './quote.ts'
+import { quote } from '../../base/quote.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { sentBytes } from './upload.ts'
 

@@ -1,5 +1,5 @@
 import type { Fence } from '../host.ts'
-import { quote } from './quote.ts'
+import { quote } from '../../base/quote.ts'
 import { shellFile } from '../../base/shell-file.ts'
 
 /** After this time without a keep-alive from the controller, its scripts are ended and the lock is released. */

@@ -9,7 +9,7 @@ import type { Shell } from './shell.ts'
 import { commandOutput, type CommandOutput } from './stream-output.ts'
 import type { Startup } from './startup.ts'
 import { orAborted } from './talk.ts'
-import { quote } from './quote.ts'
+import { quote } from '../../base/quote.ts'
 import { shellFile } from '../../base/shell-file.ts'
 
 /** Longer than the host needs to kill a command that ignores SIGTERM. */

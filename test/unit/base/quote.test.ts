@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { quote } from '../../../../src/host/shell/quote.ts'
+import { quote } from '../../../src/base/quote.ts'
 
 describe('quote', () => {
   it.each(['dash', 'bash'])('%s reads every quoted string unchanged', (shell) => {
