@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 
 import { DeployError } from '../base/errors.ts'
+import { shellFile } from '../base/shell-file.ts'
 import type { Connection, Script } from '../host/host.ts'
 import type { Writer } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'
@@ -73,9 +74,7 @@ async function removeElsewhere({ elsewhere, hostPath, operation, notOn }: Intent
   )
 }
 
-const removeCopy = `
-if grep -qF -- "$2" "$1" 2>/dev/null; then rm -f -- "$1"; fi
-`
+const removeCopy = shellFile(import.meta.url, './remove-own-record.sh')
 
 async function writeOnHosts(intent: Intent, context: Writer): Promise<void> {
   const bytes = Buffer.from(operationText(intent.operation))

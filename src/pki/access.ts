@@ -1,6 +1,7 @@
 import { refusedError } from '../base/errors.ts'
 import { lstatSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { quoteIfNeeded } from '../base/quote.ts'
 import { hasCode } from './publish.ts'
 
 /** Refuses a directory of keys that other users could read, change or have created: the directory itself and everything below `cluster`. */
@@ -44,11 +45,11 @@ function problemOf(path: string, root: string): Problem | undefined {
   if (uid === undefined) return undefined
   if (seen.uid !== uid) {
     const message = `${path} belongs to user ID ${seen.uid}, but etcd-deploy runs as ${uid}`
-    return { message, next: `sudo chown -R ${uid} ${word(root)}` }
+    return { message, next: `sudo chown -R ${uid} ${quoteIfNeeded(root)}` }
   }
   if ((seen.mode & 0o077) === 0) return undefined
   const mode = (seen.mode & 0o777).toString(8).padStart(4, '0')
-  return { message: `${path} is open to other users (mode ${mode})`, next: `chmod -R go-rwx ${word(root)}` }
+  return { message: `${path} is open to other users (mode ${mode})`, next: `chmod -R go-rwx ${quoteIfNeeded(root)}` }
 }
 
 function unlessGone<T>(look: () => T, ...codes: string[]): T | undefined {
@@ -58,9 +59,4 @@ function unlessGone<T>(look: () => T, ...codes: string[]): T | undefined {
     if (codes.some((code) => hasCode(error, code))) return undefined
     throw error
   }
-}
-
-/** Quotes a path for a command that the user can paste. */
-function word(path: string): string {
-  return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`
 }

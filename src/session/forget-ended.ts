@@ -1,4 +1,5 @@
 import { refusedError } from '../base/errors.ts'
+import { shellFile } from '../base/shell-file.ts'
 import type { Problem } from '../engine/problem.ts'
 import { refuse } from '../engine/refuse.ts'
 import { openPki } from '../pki/open.ts'
@@ -97,8 +98,7 @@ export async function seeEnded<Member extends RecordedMember>(
 
 const patienceMs = 3000
 
-const unitScript = `systemctl show "$1" -p ActiveState -p UnitFileState
-grep -s '^# Managed by etcd-deploy' "$2" || :`
+const unitScript = shellFile(import.meta.url, './read-unit-state.sh')
 
 /** An enabled unit counts as running, as it starts at the next boot. If the unit belongs to another cluster now, the old member is gone. */
 export function readState(

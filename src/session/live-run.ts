@@ -1,3 +1,4 @@
+import { shellFile } from '../base/shell-file.ts'
 import { AnotherRun } from '../engine/locks.ts'
 import { DeployErrors } from '../base/errors.ts'
 import { OperationUnfinished } from '../preflight/operation/unfinished.ts'
@@ -30,5 +31,4 @@ export async function liveRun({
   return found.flat()[0]
 }
 
-/** Waits briefly, as a controller that has just ended may still be releasing the lock. */
-const readHolder = '[ ! -e "$1/holder" ] || flock -s -w 2 "$1/controller.lock" true || sed -n 3p "$1/holder"'
+const readHolder = shellFile(import.meta.url, './read-lock-holder.sh')

@@ -1,3 +1,4 @@
+import { shellFile } from '../base/shell-file.ts'
 import { bringBinaries } from '../desired/fetch-binaries.ts'
 import { hostOf } from '../engine/observe.ts'
 import { layoutOf } from '../etcd/layout.ts'
@@ -26,7 +27,4 @@ export async function missingPrograms(
   })
 }
 
-/** etcdctl prints the release, as etcd 3.4 and older do not run on arm64 without a further variable. */
-const machineIfMissing = `
-[ -x "$1" ] && ETCDCTL_API=3 "$2" version 2>&1 | grep -qxF "etcdctl version: $3" || uname -m
-`
+const machineIfMissing = shellFile(import.meta.url, './machine-if-missing.sh')

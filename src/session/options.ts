@@ -1,3 +1,5 @@
+import { quoteFileName } from '../base/quote.ts'
+
 export interface CommonOptions {
   inventory?: string
   json?: true
@@ -23,12 +25,7 @@ export function givenFlags(options: ChangeOptions): Set<string> {
 /** Returns the option for commands that messages suggest. It is empty if the user did not name the inventory either. */
 export function namedInventory({ inventory }: Pick<CommonOptions, 'inventory'>): string {
   if (inventory === undefined) return ''
-  return ` -i ${quoted(inventory)}`
-}
-
-/** Quotes a file name for the shell, if needed. */
-export function quoted(file: string): string {
-  return /^[\w./~-]+$/.test(file) ? file : `'${file.replaceAll("'", `'\\''`)}'`
+  return ` -i ${quoteFileName(inventory)}`
 }
 
 /** Parses a number of days, such as `30` or `30d`. Returns undefined if it is invalid. */

@@ -47,11 +47,7 @@ export function pushAsItStarts(want: DesiredState, host: NodeName, on: ReachedHo
   }))
 }
 
-// The change that waits for the member reports a failure of this command.
-const beginStart = `
-systemctl --no-block start "$1" || :
-shift
-`
+const beginStart = shellFile(import.meta.url, './begin-start.sh')
 
 function pushOf({ cluster }: DesiredState, host: NodeName, on: ReachedHost, wanted: readonly FileWant[]): EtcdChange[] {
   const missing = missingOf(cluster, on, wanted)

@@ -82,7 +82,7 @@ export function giveData(cluster: Cluster, host: NodeName, on: ReachedHost): Etc
       what: `give the data in ${paths.data} to ${account}`,
       why: `it belongs to ${owner.user}:${owner.group}, and etcd runs as ${account}`,
       script: {
-        text: 'account=$1; shift; for path do [ ! -e "$path" ] || chown -R -- "$account" "$path"; done',
+        text: changeOwner,
         args: [account, ...parts],
       },
       timeoutMs: 300_000,
@@ -97,3 +97,5 @@ export function giveData(cluster: Cluster, host: NodeName, on: ReachedHost): Etc
     }),
   ]
 }
+
+const changeOwner = shellFile(import.meta.url, './change-owner.sh')

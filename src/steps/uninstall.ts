@@ -119,8 +119,6 @@ function ours(cluster: Cluster, on: ReachedHost, withBinaries: boolean): string[
 
 const renameData = shellFile(import.meta.url, './rename-data.sh')
 
-const deleteData = `
-for folder in "$1" $2; do rm -rf -- "$folder"/member "$folder"/member.*; done
-`
+const deleteData = shellFile(import.meta.url, './delete-data.sh')
 
 const removeAll = shellFile(import.meta.url, './remove-files.sh')

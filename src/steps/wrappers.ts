@@ -1,5 +1,6 @@
 import { dirname } from 'node:path/posix'
 
+import { shellFile } from '../base/shell-file.ts'
 import { differing, putFiles, textFile, type FileWant } from '../desired/file.ts'
 import { areInstalled } from '../desired/installed-binaries.ts'
 import type { EtcdChange, EtcdStep } from '../desired/state.ts'
@@ -41,8 +42,7 @@ function etcdutlFiles(cluster: Cluster, on: ReachedHost): FileWant[] {
 function install(seen: ObservedState, host: NodeName, files: FileWant[]): EtcdChange[] {
   if (files.length === 0) return []
   const paths = files.map(({ path }) => path)
-  const text = 'for folder do [ -d "$folder" ] || (umask 022; mkdir -p -- "$folder"); done; install_files'
-  const script = { text, args: [...new Set(paths.map((path) => dirname(path)))], files }
+  const script = { text: installWrappers, args: [...new Set(paths.map((path) => dirname(path)))], files }
   return [{ ...putFiles(seen, host, `install ${paths.join(', ')}`, files), script }]
 }
 
@@ -58,3 +58,5 @@ function remove(host: NodeName, paths: string[]): EtcdChange[] {
     }),
   ]
 }
+
+const installWrappers = shellFile(import.meta.url, './install-wrappers.sh')

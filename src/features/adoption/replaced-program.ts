@@ -1,3 +1,4 @@
+import { shellFile } from '../../base/shell-file.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { refusedError, type DeployError } from '../../base/errors.ts'
 import type { NodeName } from '../../inventory/model.ts'
@@ -12,7 +13,7 @@ export async function replacedProgram(
 ): Promise<DeployError[]> {
   if (adopted?.executable === undefined) return []
   const { executable, version } = adopted
-  const script = { text: '[ -x "$1" ] || { echo missing; exit; }; timeout 10 "$1" --version', args: [executable] }
+  const script = { text: readRelease, args: [executable] }
   const options = { what: 'read the release of the previous etcd', signal, timeoutMs: 30_000 }
   const output = (await hostOf(connections, host).run([script], options)).blocks[0]?.stdout ?? ''
   // Before 3.5, etcd tells no version on arm64 without a variable of its unit.
@@ -26,3 +27,5 @@ export async function replacedProgram(
     }),
   ]
 }
+
+const readRelease = shellFile(import.meta.url, './read-release.sh')

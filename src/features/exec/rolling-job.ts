@@ -1,6 +1,6 @@
+import { quoteFileName } from '../../base/quote.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { NodeName } from '../../inventory/model.ts'
-import { quoted } from '../../session/options.ts'
 
 /** The work of `exec --rolling` on each host. The operation record keeps it. */
 export type Job = {
@@ -27,7 +27,7 @@ export function commandLineOf({ words, sudo, reboot, on }: Job): string {
     'etcd-deploy exec --rolling',
     ...{ always: ['--reboot'], 'if-needed': ['--reboot=if-needed'], never: [] }[reboot],
     ...(sudo ? ['--sudo'] : []),
-    ...(on === null ? [] : ['--on', on.toSorted().map(quoted).join(',')]),
-    ...(words.length === 0 ? [] : ['--', ...words.map(quoted)]),
+    ...(on === null ? [] : ['--on', on.toSorted().map(quoteFileName).join(',')]),
+    ...(words.length === 0 ? [] : ['--', ...words.map(quoteFileName)]),
   ].join(' ')
 }

@@ -1,3 +1,4 @@
+import { quoteFileName } from '../../base/quote.ts'
 import { refusal, refusalOn, type Problem } from '../../engine/problem.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -5,7 +6,6 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../observe/member-data.ts'
 import { isHealthy, memberList, memberOfNode } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
-import { quoted } from '../../session/options.ts'
 import { startOver } from '../backups/restore/form.ts'
 import { namesOf } from '../backups/restore/members.ts'
 import type { Restoration } from '../backups/restore/recorded.ts'
@@ -109,12 +109,12 @@ export function checkSameRecovery(
   if (left === 0)
     return refusal({
       message: 'no host of the inventory answers',
-      next: `if they are lost too, enter new ones, run etcd-deploy down, and then: etcd-deploy snapshot restore ${quoted(file)}`,
+      next: `if they are lost too, enter new ones, run etcd-deploy down, and then: etcd-deploy snapshot restore ${quoteFileName(file)}`,
     })
   if (from !== recorded.from)
     return refusal({
       message: `this recovery has begun with the data of ${label}, which cannot be changed any more`,
       next: ['run the same command without --from', startOver('FILE')],
     })
-  return hasEnded ? checkSameMembers({ cluster }, recorded, startOver(quoted(file))) : []
+  return hasEnded ? checkSameMembers({ cluster }, recorded, startOver(quoteFileName(file))) : []
 }

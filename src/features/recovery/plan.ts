@@ -1,3 +1,4 @@
+import { quoteFileName } from '../../base/quote.ts'
 import { operationNames } from '../../engine/operation-names.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
@@ -11,7 +12,7 @@ import { abortLine } from '../../preflight/operation/unfinished.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
 import type { Found, Plan } from '../../session/operation/run.ts'
-import { namedInventory, quoted } from '../../session/options.ts'
+import { namedInventory } from '../../session/options.ts'
 import { checkRestore } from '../backups/restore/checks.ts'
 import { formCluster } from '../backups/restore/form.ts'
 import { checkGone, checkSilent, confirmGone, namedGone } from '../backups/restore/gone.ts'
@@ -51,7 +52,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
   const command = `etcd-deploy recover${goneOption(now)}${namedInventory(options)}`
   const skipHashCheck = options.skipHashCheck === true
   const unproven = skipHashCheck ? ' --skip-hash-check' : ''
-  const finish = from === undefined ? command : `${command} --from ${quoted(from)}${unproven}`
+  const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}`
   const record = await recordOf(whole, found, now, { name: operationNames.recover, finish, args: { from } })
   return {
     record,
@@ -100,7 +101,7 @@ function nothingToRecover({ cluster }: Session, options: RecoverOptions, { store
   const source =
     options.from === undefined || survivors.includes(options.from)
       ? undefined
-      : `${quoted(options.from)}${options.skipHashCheck === true ? ' --skip-hash-check' : ''}`
+      : `${quoteFileName(options.from)}${options.skipHashCheck === true ? ' --skip-hash-check' : ''}`
   const restore = (what: string): string => `etcd-deploy snapshot restore ${what}${namedInventory(options)}`
   const ofEmptyHosts = [
     `to form a new cluster from a snapshot${store === undefined ? ', with a new CA for all clients' : ''}: ${restore(source ?? 'FILE')}`,

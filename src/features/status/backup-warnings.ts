@@ -1,3 +1,4 @@
+import { quoteFileName } from '../../base/quote.ts'
 import { warningOn, type Problem } from '../../engine/problem.ts'
 import type { Backup } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
@@ -6,7 +7,6 @@ import type { ListedHost } from '../backups/stored/backup-model.ts'
 import { lowSpaceProblems } from '../backups/stored/backup-space.ts'
 import { newestFirst } from '../backups/stored/choose-backup.ts'
 import { listingWarnings } from '../backups/stored/read-backups.ts'
-import { quoted } from '../../session/options.ts'
 import { bytesText } from '../../ui/units.ts'
 import type { StatusReading } from './reading.ts'
 
@@ -82,7 +82,7 @@ function futureDates({ directory }: Backup, { host, backups }: ListedHost): Prob
       message: `the backup ${misdated.name} has a date in the future, so it does not count as a recent one`,
       next: [
         'check the clocks: etcd-deploy exec -- date -u',
-        `once there is a newer backup, you can delete it: etcd-deploy exec --sudo --on ${host} -- rm ${quoted(path)}`,
+        `once there is a newer backup, you can delete it: etcd-deploy exec --sudo --on ${host} -- rm ${quoteFileName(path)}`,
       ],
     }),
   ]

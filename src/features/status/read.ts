@@ -1,3 +1,4 @@
+import { shellFile } from '../../base/shell-file.ts'
 import { readOperation } from '../../engine/operation.ts'
 import { starterText } from '../../etcd/found/member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
@@ -195,8 +196,4 @@ export function lastStarts(journal: string): string {
   return /^\S+: Failed with result/m.test(before) ? before + last : last
 }
 
-/** The stack trace after a panic is long, and the cause is above it. With --since, journalctl -n would print the oldest lines. */
-const lastLines = `
-journalctl -u "$1" --since=-10min --no-pager -o cat 2>/dev/null | tail -n 400 | grep -vE '^[[:space:]]|"level":"info"' | cut -c1-1000 || :
-systemctl show "$1.service" -p Result 2>/dev/null || :
-`
+const lastLines = shellFile(import.meta.url, './read-journal.sh')

@@ -1,3 +1,4 @@
+import { shellFile } from '../../base/shell-file.ts'
 import { observe } from '../../engine/observe.ts'
 import type { HostReading, Probe } from '../../engine/playbook.ts'
 import { isLoopback } from '../../etcd/urls.ts'
@@ -32,10 +33,7 @@ export async function connectedClients({
   )
 }
 
-const clientsScript = `
-command -v ss >/dev/null || exit 1
-ss -Htn state established "( sport = :$1 )"
-`
+const clientsScript = shellFile(import.meta.url, './list-clients.sh')
 
 function outputOf(reading: HostReading): string | undefined {
   if (reading.kind !== 'read') return undefined

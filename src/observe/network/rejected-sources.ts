@@ -1,3 +1,4 @@
+import { shellFile } from '../../base/shell-file.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { SeeContext } from '../hosts.ts'
 import { canonicalIp } from '../../pki/sans.ts'
@@ -50,6 +51,4 @@ export function rejectedSources(cluster: Cluster, seen: ObservedState, journal: 
   return [...new Map(found).values()]
 }
 
-const rejections = `
-journalctl -u "$1" --since=-120s --no-pager -o cat 2>/dev/null | grep -F 'does not match any of DNSNames' | tail -n 20 | cut -c1-1000 || :
-`
+const rejections = shellFile(import.meta.url, './read-rejections.sh')

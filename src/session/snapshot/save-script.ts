@@ -39,7 +39,7 @@ export function saveScript({ cluster, node, sizeBytes, saveTimeoutMs, token }: S
 
 /** Removes the snapshot if the script was killed. */
 export function removeScript(cluster: Cluster, token: string): Script {
-  return { text: 'rm -rf -- "$1"/snapshot.*."$2" /var/tmp/snapshot.*."$2"', args: [layoutOf(cluster).stateDir, token] }
+  return { text: remove, args: [layoutOf(cluster).stateDir, token] }
 }
 
 export const exitNoSpace = 3
@@ -66,3 +66,5 @@ function asJson(text: string): unknown {
 }
 
 const save = shellFile(import.meta.url, './save.sh')
+
+const remove = shellFile(import.meta.url, './remove.sh')

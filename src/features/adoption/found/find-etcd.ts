@@ -1,3 +1,4 @@
+import { shellFile } from '../../../base/shell-file.ts'
 import { bringBinaries } from '../../../desired/fetch-binaries.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { DeployError } from '../../../base/errors.ts'
@@ -62,16 +63,6 @@ async function lendEtcdctl(host: Host, { version }: FoundEtcd, { cluster, emit, 
   throw new DeployError({ host: host.name, message: 'etcdctl could not be lent to the host', answered: lent.stderr })
 }
 
-/** Debian mounts /run with noexec. */
-const findPlace = `
-uname -m
-if grep -q ' /run [^ ]* [^ ]*noexec' /proc/mounts; then echo /var/lib/etcd-deploy-lent; else echo /run/etcd-deploy-lent; fi
-[ ! -x "$1" ] || echo installed
-`
+const findPlace = shellFile(import.meta.url, './find-lending-place.sh')
 
-const lend = `
-[ ! -x "$1/etcdctl" ] || exit 0
-mkdir -p -m 700 "$1"
-systemd-run --quiet --on-active=900 rm -rf -- "$1" >/dev/null 2>&1 || :
-install_files
-`
+const lend = shellFile(import.meta.url, './lend-etcdctl.sh')

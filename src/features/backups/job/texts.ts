@@ -1,3 +1,4 @@
+import { quote } from '../../../base/quote.ts'
 import type { Cluster, HostCluster, Node } from '../../../inventory/model.ts'
 import { copyPaths } from '../../../inventory/backup-rules.ts'
 import { shellFile } from '../../../base/shell-file.ts'
@@ -78,19 +79,15 @@ export function programSettings(cluster: Cluster): string {
 /** Lines of a shell file that set variables. */
 export function assignments(values: Readonly<Record<string, string>>): string {
   return Object.entries(values)
-    .map(([key, value]) => `${key}=${quoted(value)}\n`)
+    .map(([key, value]) => `${key}=${quote(value)}\n`)
     .join('')
 }
 
 /** One word of the command, with the places that the script knows only when it runs. */
 function filledIn(word: string, secrets: string): string {
   const parts = word.split(/(\{file\}|\{name\}|\{secrets\})/).filter((part) => part !== '')
-  const places: Record<string, string> = { '{file}': '"$file"', '{name}': '"$name"', '{secrets}': quoted(secrets) }
-  return parts.length === 0 ? "''" : parts.map((part) => places[part] ?? quoted(part)).join('')
-}
-
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`
+  const places: Record<string, string> = { '{file}': '"$file"', '{name}': '"$name"', '{secrets}': quote(secrets) }
+  return parts.length === 0 ? "''" : parts.map((part) => places[part] ?? quote(part)).join('')
 }
 
 export function backupService(cluster: HostCluster): string {

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
+import { shellFile } from '../../../base/shell-file.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { scriptFailure } from '../../../engine/script-failure.ts'
 import { task } from '../../../engine/task.ts'
@@ -60,9 +61,4 @@ export function copyPath(cluster: Cluster, clusterId: string, name: string): str
   return join(snapshotFolder(cluster), `${cluster.name}-${clusterId}-${name}.db`)
 }
 
-/** etcd takes the same lock, so no member can change the file meanwhile. A missing file gives an empty copy, which counts as damaged. */
-const readUnused = `
-if [ -e "$1" ]; then
-  { flock -s -w 10 3 || { echo "a process still uses $1" >&2; exit 1; }; cat <&3; } 3<"$1"
-fi
-`
+const readUnused = shellFile(import.meta.url, './read-unused-database.sh')

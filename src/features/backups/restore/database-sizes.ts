@@ -1,3 +1,4 @@
+import { shellFile } from '../../../base/shell-file.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { BrokenDatabase } from '../../../etcd/bbolt-bytes.ts'
 import { readMeta } from '../../../etcd/bbolt-meta.ts'
@@ -21,7 +22,7 @@ async function sizesOn(
   { cluster, connections, signal }: Session,
   host: NodeName,
 ): Promise<{ sizeBytes: number; totalSizeBytes: number }> {
-  const script = { text: readStart, args: [databaseOf(cluster, host)] }
+  const script = { text: readStart, args: [databaseOf(cluster, host), String(startBytes)] }
   const options = { what: 'read the size of the database', signal, timeoutMs: 30_000 }
   const { blocks } = await hostOf(connections, host).run([script], options)
   const [size = '', encoded = ''] = (blocks[0]?.stdout ?? '').split('\n')
@@ -40,4 +41,4 @@ async function sizesOn(
 
 /** Both meta pages, also with the largest page size. */
 const startBytes = 65_536 + 512
-const readStart = `stat -c %s -- "$1"; head -c ${startBytes} -- "$1" | base64 -w 0`
+const readStart = shellFile(import.meta.url, './read-database-start.sh')

@@ -1,3 +1,4 @@
+import { quoteFileName } from '../../../base/quote.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { refusalOn, type Problem } from '../../../engine/problem.ts'
 import { kibToRestore } from '../../../etcd/restore-amounts.ts'
@@ -6,7 +7,6 @@ import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
 import { binariesMiB } from '../../../preflight/disk-space.ts'
 import { shellFile } from '../../../base/shell-file.ts'
-import { quoted } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 
 /** The old data is only renamed, so it frees no space for the new cluster. */
@@ -52,7 +52,9 @@ async function describe(
     .map(([, kib, name]) => ({ mib: Math.ceil(Number(kib) / 1024), name }))
     .toSorted((a, b) => b.mib - a.mib)
   const entries = path === clusterOn(cluster, host).paths.data ? on.dataEntries : on.walEntries
-  const renamed = entries.filter((entry) => entry.startsWith('member.')).map((entry) => quoted(`${path}/${entry}`))
+  const renamed = entries
+    .filter((entry) => entry.startsWith('member.'))
+    .map((entry) => quoteFileName(`${path}/${entry}`))
   const hasBackups = usage.some(({ name }) => name === cluster.backup?.directory)
   return refusalOn(host, {
     message: `${Math.floor(freeKiB / 1024)} MiB are free for ${path}; the restore needs ${Math.ceil(neededKiB / 1024)}, as it keeps the old data`,

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
+import { quoteFileName } from '../../../base/quote.ts'
 import { asWarnings } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError } from '../../../base/errors.ts'
@@ -8,7 +9,6 @@ import { servedRevision, snapshotStatus } from '../../../etcd/snapshot-status.ts
 import { tellV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
-import { quoted } from '../../../session/options.ts'
 import { keyChanges, LiveSum } from '../restore/live-sum.ts'
 import { namesOf } from '../restore/members.ts'
 import { highestRevision } from '../restore/revision.ts'
@@ -59,7 +59,7 @@ export async function confirmReplacing(now: Situation, source: Source, options: 
   if (saved !== undefined)
     emit({
       type: 'note',
-      message: `snapshot saved: ${saved}; to undo the restore: etcd-deploy snapshot restore --replace ${quoted(saved)}`,
+      message: `snapshot saved: ${saved}; to undo the restore: etcd-deploy snapshot restore --replace ${quoteFileName(saved)}`,
     })
 }
 

@@ -1,3 +1,4 @@
+import { quoteFileName } from '../../../base/quote.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
 import type { Cluster } from '../../../inventory/model.ts'
@@ -6,7 +7,6 @@ import { hasMemberData } from '../../../observe/member-data.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { SnapshotStatus } from '../../../etcd/snapshot-status.ts'
 import { startOver } from '../restore/form.ts'
-import { quoted } from '../../../session/options.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 
 /** Finds hosts with an etcd that is not managed by etcd-deploy. `down`, which the next check suggests, would not remove it. */
@@ -44,6 +44,6 @@ export function checkSameSnapshot(
   return refusal({
     message: `an unfinished restore uses another snapshot than ${file}, and members may already have its data`,
     tried: 'compare with the operation record',
-    next: [`resume it: ${finish}`, startOver(quoted(file))],
+    next: [`resume it: ${finish}`, startOver(quoteFileName(file))],
   })
 }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 
+import { quoteFileName } from '../../../base/quote.ts'
 import { operationNames } from '../../../engine/operation-names.ts'
 import { asWarnings, type Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
@@ -13,7 +14,7 @@ import { unreachableProblems } from '../../../preflight/unreachable.ts'
 import { fetchTested } from '../stored/fetch-backup.ts'
 import { forgetStopped } from '../../../session/forget-ended.ts'
 import type { Found, Plan } from '../../../session/operation/run.ts'
-import { namedInventory, quoted } from '../../../session/options.ts'
+import { namedInventory } from '../../../session/options.ts'
 import { checkRestore } from '../restore/checks.ts'
 import { formCluster, startOver } from '../restore/form.ts'
 import { checkGone, confirmGone, namedGone } from '../restore/gone.ts'
@@ -49,7 +50,7 @@ export async function planRestore(whole: Session, options: RestoreOptions, given
   const { session, settled, clusterId } = now
   warnOfCount(session, now.gone)
   const lineFor = (from: string | undefined, replacing = replaces): string =>
-    `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${from === undefined ? '--latest' : quoted(from)}${given.file?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
+    `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${from === undefined ? '--latest' : quoteFileName(from)}${given.file?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
   const word = given.file?.from ?? given.name
   const named = namedGone(options)
   const lines = { same: lineFor(word), replacing: lineFor(word, true) }

@@ -1,6 +1,7 @@
 import { refusedError, usageError } from '../../../base/errors.ts'
+import { quoteFileName } from '../../../base/quote.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { quoted, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 import { deliverIfAny } from './if-any.ts'
 
@@ -47,7 +48,7 @@ export class PauseDeliveries {
       tried: 'deliver the client certificates before the next stage',
       next: [
         `fix the error of the delivery, then: ${resume}`,
-        `or continue although these clients may fail: ${resume} --without ${all.map(quoted).join(',')}`,
+        `or continue although these clients may fail: ${resume} --without ${all.map(quoteFileName).join(',')}`,
       ],
     })
   }

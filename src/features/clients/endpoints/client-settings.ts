@@ -1,3 +1,5 @@
+import { quoteIfNeeded } from '../../../base/quote.ts'
+
 /** The client URLs of the cluster and the paths of the files that a client needs. */
 export interface ClientAccess {
   endpoints: string[]
@@ -39,7 +41,10 @@ export function clientSettings(
       // Up to 3.3, etcdctl uses API version 2 by default.
       const api = version.startsWith('3.3.') ? [['ETCDCTL_API', '3'] as const] : []
       const named = fields({ caFile: 'ETCDCTL_CACERT', certFile: 'ETCDCTL_CERT', keyFile: 'ETCDCTL_KEY' }, files)
-      return lines([...api, ['ETCDCTL_ENDPOINTS', all], ...named], ([name, value]) => `export ${name}=${word(value)}`)
+      return lines(
+        [...api, ['ETCDCTL_ENDPOINTS', all], ...named],
+        ([name, value]) => `export ${name}=${quoteIfNeeded(value)}`,
+      )
     }
     case 'kube-apiserver': {
       const named = fields({ caFile: 'etcd-cafile', certFile: 'etcd-certfile', keyFile: 'etcd-keyfile' }, files)
@@ -106,12 +111,7 @@ function lines(all: readonly Field[], line: (field: Field) => string): string {
 }
 
 function flag([name, value]: Field): string {
-  return `--${name}=${word(value)}`
-}
-
-/** Quotes a value for a shell or for haproxy. */
-export function word(value: string): string {
-  return /^[\w./:,@%+=-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`
+  return `--${name}=${quoteIfNeeded(value)}`
 }
 
 /** Quotes a value for YAML, which accepts JSON strings. */

@@ -1,3 +1,4 @@
+import { quoteIfNeeded } from '../../../base/quote.ts'
 import { timingOf } from '../../../etcd/setting-rules.ts'
 import { usageError } from '../../../base/errors.ts'
 import { isLoopback, isWildcard, placeIn, placeText } from '../../../etcd/urls.ts'
@@ -5,7 +6,7 @@ import { atLeast, minorSeries } from '../../../etcd/versions.ts'
 import { addressProblem, canonicalAddress, isAddress, quoted } from '../../../inventory/address.ts'
 import { parseJump } from '../../../inventory/jump-text.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
-import { word, type ClientAccess } from './client-settings.ts'
+import type { ClientAccess } from './client-settings.ts'
 import { covers, toAddNames } from './server-names.ts'
 
 interface Place {
@@ -114,8 +115,8 @@ function serverLine(node: Node, { caFile, certFile }: Omit<ClientAccess, 'endpoi
     if (!isWildcard(metrics.address) && metrics.address !== listen) words.push('addr', metrics.address)
     words.push('port', String(metrics.port))
   } else if (caFile !== undefined) {
-    words.push('check-ssl verify required ca-file', word(caFile))
-    if (certFile !== undefined) words.push('crt', word(certFile))
+    words.push('check-ssl verify required ca-file', quoteIfNeeded(caFile))
+    if (certFile !== undefined) words.push('crt', quoteIfNeeded(certFile))
   }
   return words.join(' ')
 }
