@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 
 import { DeployError } from '../base/errors.ts'
 import { shellFile } from '../base/shell-file.ts'
+import { runScript } from './run-script.ts'
 import type { Connection, Script } from '../host/host.ts'
 import type { Writer } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'
@@ -69,7 +70,7 @@ async function removeElsewhere({ elsewhere, hostPath, operation, notOn }: Intent
       .map(async (host) => {
         const { signal } = context
         const timeoutMs = context.timeoutMs(host.name)
-        await host.run([script], { what: 'remove the operation record', signal, timeoutMs })
+        await runScript(host, script, { what: 'remove the operation record', signal, timeoutMs })
       }),
   )
 }
@@ -95,9 +96,8 @@ async function onReachable({ notOn }: Intent, context: Writer, what: string, scr
     holders.map(async (host) => {
       const { signal, fence } = context
       const timeoutMs = context.timeoutMs(host.name)
-      const result = await host.run([script], { what, signal, timeoutMs, fence })
-      const code = result.blocks[0]?.code ?? -1
-      if (code !== 0) throw new DeployError(scriptFailure(host.name, what, { code, stderr: result.stderr }))
+      const result = await runScript(host, script, { what, signal, timeoutMs, fence })
+      if (result.code !== 0) throw new DeployError(scriptFailure(host.name, what, result))
     }),
   )
 }

@@ -1,3 +1,4 @@
+import { runScript } from '../engine/run-script.ts'
 import type { Host, Script } from '../host/host.ts'
 import {
   parseAlarms,
@@ -35,8 +36,8 @@ export async function askCluster(
   signal: AbortSignal,
 ): Promise<AskedSeen> {
   const script: Script = { text: askScript, args: [...memberAccess(cluster, node), ...others] }
-  const { blocks } = await host.run([script], { what: 'ask for alarms', signal, timeoutMs: 10_000 })
-  return readAsked(node.name, others, blocks[0]?.stdout ?? '')
+  const { stdout } = await runScript(host, script, { what: 'ask for alarms', signal, timeoutMs: 10_000 })
+  return readAsked(node.name, others, stdout)
 }
 
 export function readAsked(through: string, others: readonly string[], stdout: string): AskedSeen {

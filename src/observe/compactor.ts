@@ -1,5 +1,6 @@
 import { hostOf } from '../engine/observe.ts'
 import { shellFile } from '../base/shell-file.ts'
+import { runScript } from '../engine/run-script.ts'
 import { memberToAsk } from './ask-cluster.ts'
 import { memberAccess } from './etcdctl-shell.ts'
 import type { SeeContext } from './hosts.ts'
@@ -19,9 +20,9 @@ export async function seeCompactor(
   if (node === undefined) return 'unknown'
   const script = { text: findKey, args: [...memberAccess(cluster, node), apiserverKey] }
   const options = { what: 'ask whether kube-apiserver compacts', signal, timeoutMs: 10_000 }
-  const [answer] = (await hostOf(connections, node.name).run([script], options)).blocks
-  if (answer?.code !== 0) return 'unknown'
-  return answer.stdout.includes(apiserverKey) ? 'kube-apiserver' : 'none'
+  const { code, stdout } = await runScript(hostOf(connections, node.name), script, options)
+  if (code !== 0) return 'unknown'
+  return stdout.includes(apiserverKey) ? 'kube-apiserver' : 'none'
 }
 
 /** kube-apiserver writes this key before each of its compactions, by default every five minutes. */

@@ -2,6 +2,7 @@ import { refusedError } from '../base/errors.ts'
 import { shellFile } from '../base/shell-file.ts'
 import type { Problem } from '../engine/problem.ts'
 import { refuse } from '../engine/refuse.ts'
+import { runScript } from '../engine/run-script.ts'
 import { openPki } from '../pki/open.ts'
 import { isSamePlace, type RecordedMember } from '../pki/state.ts'
 import { endedMembersOf, endedWarning } from '../preflight/ended-members.ts'
@@ -84,9 +85,9 @@ export async function seeEnded<Member extends RecordedMember>(
         if (connection?.kind !== 'connected') return []
         const script = { text: unitScript, args: [`${cluster.service.name}.service`, layoutOf(cluster).unit] }
         const options = { what: 'see whether the member is stopped', signal, timeoutMs: patienceMs }
-        const answer = await connection.host.run([script], options).catch(() => undefined)
+        const answer = await runScript(connection.host, script, options).catch(() => undefined)
         signal.throwIfAborted()
-        const state = readState(cluster.name, answer?.blocks[0]?.stdout ?? '', member)
+        const state = readState(cluster.name, answer?.stdout ?? '', member)
         return state === undefined ? [] : [[member, state]]
       }),
     )

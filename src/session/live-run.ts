@@ -1,6 +1,7 @@
 import { shellFile } from '../base/shell-file.ts'
 import { AnotherRun } from '../engine/locks.ts'
 import { DeployErrors } from '../base/errors.ts'
+import { runScript } from '../engine/run-script.ts'
 import { OperationUnfinished } from '../preflight/operation/unfinished.ts'
 import type { Session } from './session.ts'
 
@@ -23,8 +24,8 @@ export async function liveRun({
   const found = await Promise.all(
     hosts.map(async (host) => {
       const options = { what: 'read the holder of the lock', signal, timeoutMs: 10_000 }
-      const result = await host.run([{ text: readHolder, args: [fence.dir] }], options).catch(() => undefined)
-      const holder = result?.blocks[0]?.stdout.trim() ?? ''
+      const result = await runScript(host, { text: readHolder, args: [fence.dir] }, options).catch(() => undefined)
+      const holder = result?.stdout.trim() ?? ''
       return holder === '' || holder === fence.holder ? [] : [new AnotherRun(host.name, holder)]
     }),
   )

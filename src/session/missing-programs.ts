@@ -1,6 +1,7 @@
 import { shellFile } from '../base/shell-file.ts'
 import { bringBinaries } from '../desired/fetch-binaries.ts'
 import { hostOf } from '../engine/observe.ts'
+import { runScript } from '../engine/run-script.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { FilePut } from '../host/host.ts'
 import { architectureOf } from '../observe/parse/host.ts'
@@ -15,8 +16,8 @@ export async function missingPrograms(
   const options = { what: 'look for etcd', signal, timeoutMs: 30_000 }
   const { etcd, etcdctl } = layoutOf(cluster)
   const script = { text: machineIfMissing, args: [etcd, etcdctl, cluster.version] }
-  const { blocks } = await hostOf(connections, host).run([script], options)
-  const machine = blocks[0]?.stdout.trim() ?? ''
+  const { stdout } = await runScript(hostOf(connections, host), script, options)
+  const machine = stdout.trim()
   if (machine === '') return []
   const architecture = architectureOf(machine)
   const architectures = new Set(architecture === undefined ? [] : [architecture])

@@ -1,5 +1,6 @@
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import type { Connection } from '../../host/host.ts'
 import { asMember } from '../../observe/found/as-member.ts'
@@ -18,8 +19,8 @@ export async function askFound(connection: Connection, etcd: FoundEtcd, signal: 
   const mayHaveV2 = etcd.version !== '' && !atLeast(etcd.version, '3.6.0')
   const folders = [etcd.dataDir, etcd.walDir ?? `${etcd.dataDir}/member/wal`].map((path) => etcd.root + path)
   const args = ['etcd-deploy-none', '', '', '', '', lines.join('\n'), ...(mayHaveV2 ? folders : [])]
-  const output = await host.run([{ text: script, args }], { what: 'ask etcd', signal, timeoutMs: 60_000 }).then(
-    ({ blocks }) => blocks[0]?.stdout ?? '',
+  const output = await runScript(host, { text: script, args }, { what: 'ask etcd', signal, timeoutMs: 60_000 }).then(
+    ({ stdout }) => stdout,
     (error: unknown) => {
       if (signal.aborted || !(error instanceof DeployError)) throw error
       return `trouble ${error.message}`

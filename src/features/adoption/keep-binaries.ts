@@ -1,6 +1,7 @@
 import { bringBinaries } from '../../desired/fetch-binaries.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { managedHeader } from '../../etcd/unit.ts'
 import type { NodeName } from '../../inventory/model.ts'
@@ -55,8 +56,8 @@ async function copyPrograms(
         text: copyBinaries,
         args: [pid, etcdctl, bin, layoutOf(cluster).binarySums, managedHeader(cluster)],
       }
-      const { blocks, stderr } = await hostOf(connections, name).run([script], options)
-      if (blocks[0]?.code === 0) return
+      const { code, stderr } = await runScript(hostOf(connections, name), script, options)
+      if (code === 0) return
       throw new DeployError({
         host: name,
         message: `the programs of etcd could not be copied to ${bin}`,

@@ -2,6 +2,7 @@ import { clientRequest } from '../../desired/client-certificate.ts'
 import { bytesContent } from '../../desired/file.ts'
 import { issueTimes } from '../../desired/issue-times.ts'
 import { DeployError, exitCode } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import type { Script } from '../../host/host.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import type { PkiStore } from '../../pki/store.ts'
@@ -60,8 +61,8 @@ async function runEverywhere(
   const hosts = [...connections.values()].flatMap((each) => (each.kind === 'connected' ? [each.host] : []))
   return Promise.all(
     hosts.map(async (host) => {
-      const { blocks } = await host.run([script], { what, signal, timeoutMs: 60_000 })
-      return { code: blocks[0]?.code ?? -1 }
+      const { code } = await runScript(host, script, { what, signal, timeoutMs: 60_000 })
+      return { code }
     }),
   )
 }

@@ -1,6 +1,7 @@
 import { shellFile } from '../../base/shell-file.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { refusedError, type DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import type { Session } from '../../session/session.ts'
 import type { Adopted } from './adopted.ts'
@@ -15,7 +16,7 @@ export async function replacedProgram(
   const { executable, version } = adopted
   const script = { text: readRelease, args: [executable] }
   const options = { what: 'read the release of the previous etcd', signal, timeoutMs: 30_000 }
-  const output = (await hostOf(connections, host).run([script], options)).blocks[0]?.stdout ?? ''
+  const output = (await runScript(hostOf(connections, host), script, options)).stdout
   // Before 3.5, etcd tells no version on arm64 without a variable of its unit.
   const found = /^(?:etcd Version: (\S+)|missing)$/m.exec(output)
   if (found === null || found[1] === version) return []

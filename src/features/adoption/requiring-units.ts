@@ -1,5 +1,6 @@
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError, refusedError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import type { Session } from '../../session/session.ts'
 
@@ -12,10 +13,11 @@ export async function requiringUnits(session: Session, names: Iterable<NodeName>
 async function requiringUnitsOn({ cluster, connections, signal }: Session, host: NodeName): Promise<DeployError[]> {
   const unit = `${cluster.service.name}.service`
   const options = { what: `list the units that require ${unit}`, signal, timeoutMs: 30_000 }
-  const { blocks, stderr } = await hostOf(connections, host).run([{ text: listUnits, args: [unit] }], options)
-  if (blocks[0]?.code !== 0)
+  const script = { text: listUnits, args: [unit] }
+  const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options)
+  if (code !== 0)
     throw new DeployError({ host, message: 'systemd did not answer', tried: options.what, answered: stderr })
-  const others = new Set(blocks[0].stdout.replaceAll(/^\w+=/gm, '').match(/\S+/g))
+  const others = new Set(stdout.replaceAll(/^\w+=/gm, '').match(/\S+/g))
   return [...others].map((other) =>
     refusedError({
       host,

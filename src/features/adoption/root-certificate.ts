@@ -2,6 +2,7 @@ import { adminName, certificateFiles, leafRequests } from '../../desired/certifi
 import { issueTimes } from '../../desired/issue-times.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
@@ -62,8 +63,8 @@ export async function installRootCertificate(
         args: [adminDir, stateDir],
         files,
       }
-      const { blocks, stderr } = await hostOf(connections, node.name).run([script], options)
-      if (blocks[0]?.code !== 0)
+      const { code, stderr } = await runScript(hostOf(connections, node.name), script, options)
+      if (code !== 0)
         throw new DeployError({ host: node.name, message: 'the certificate could not be installed', answered: stderr })
     }),
   )

@@ -1,5 +1,6 @@
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { peerUrl } from '../../etcd/urls.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { memberOfNode } from '../../observe/members.ts'
@@ -18,8 +19,8 @@ export async function securePeerUrl({ cluster, connections, signal }: Session, s
   if (member === undefined || !member.peerUrls.some((url) => url.startsWith('http:'))) return
   const script = { text: update, args: [member.id, peerUrl(cluster, node), ...memberAccess(cluster, node)] }
   const options = { what: 'update its peer URL', signal, timeoutMs: 60_000 }
-  const { blocks, stderr } = await hostOf(connections, node.name).run([script], options)
-  if (blocks[0]?.code !== 0)
+  const { code, stderr } = await runScript(hostOf(connections, node.name), script, options)
+  if (code !== 0)
     throw new DeployError({ host: node.name, message: 'its peer URL could not be updated', answered: stderr })
 }
 

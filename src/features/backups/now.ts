@@ -1,4 +1,5 @@
 import { hostOf } from '../../engine/observe.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { task } from '../../engine/task.ts'
 import { combineErrors, DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
 import type { ChangeOptions } from '../../session/options.ts'
@@ -30,8 +31,7 @@ async function saveOn({ cluster, connections, signal, emit }: Session, name: str
   const what = `save a backup on ${name}`
   await task(emit, { id: `backup-${name}`, what }, async () => {
     const options = { what, signal, timeoutMs: 24 * 3_600_000 }
-    const { blocks } = await hostOf(connections, name).run([{ text: start, args: [unit] }], options)
-    const { code, stdout } = blocks[0] ?? { code: -1, stdout: '' }
+    const { code, stdout } = await runScript(hostOf(connections, name), { text: start, args: [unit] }, options)
     const lines = stdout.trim()
     if (code === 0) {
       emit({

@@ -1,6 +1,7 @@
 import { adminName } from '../../desired/certificate-requests.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { parseMetrics, type DiskHistograms } from '../../etcd/metrics.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { NodeName } from '../../inventory/model.ts'
@@ -75,12 +76,9 @@ async function throwaway(session: Session, host: NodeName, on: ReachedHost): Pro
   const files = (await missingPrograms(session, host, programs)).filter(({ path }) => path === `${programs}/etcd`)
   const args = [programs, files[0]?.path ?? layoutOf(cluster).etcd, wal, data, String(measuredS)]
   const what = 'write to a throwaway etcd'
-  const { blocks, stderr } = await hostOf(connections, host).run([{ text, args, files }], {
-    what,
-    signal,
-    timeoutMs: 600_000,
-  })
-  const [, first, second] = (blocks[0]?.stdout ?? '').split('#@ metrics\n').map((page) => parseMetrics(page)?.disk)
+  const script = { text, args, files }
+  const { stdout, stderr } = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 600_000 })
+  const [, first, second] = stdout.split('#@ metrics\n').map((page) => parseMetrics(page)?.disk)
   if (first !== undefined && second !== undefined)
     return { source: 'throwaway etcd', histograms: between(first, second) }
   const next = 'fix the cause above; etcd-deploy plan checks the directories and binaries'

@@ -2,6 +2,7 @@ import { hostOf } from '../../engine/observe.ts'
 import { readOperation } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { task } from '../../engine/task.ts'
 import { DeployError, refusedError } from '../../base/errors.ts'
 import { quotaOf } from '../../etcd/quota.ts'
@@ -100,15 +101,15 @@ function growthBytes(size: Size): number {
 async function runLoad({ cluster, connections, signal, fence }: Session, node: Node, size: Size): Promise<LoadResult> {
   const what = `etcdctl check perf --load=${size}`
   const script = { text, args: [...memberAccess(cluster, node), size, prefix] }
-  const { blocks, stderr } = await hostOf(connections, node.name).run([script], {
+  const { code, stdout, stderr } = await runScript(hostOf(connections, node.name), script, {
     what,
     signal,
     fence,
     timeoutMs: 720_000,
   })
-  const output = clean(blocks[0]?.stdout ?? '')
+  const output = clean(stdout)
   const result = loadResult(size, output)
-  if (blocks[0]?.code === 0 && result !== undefined) return result
+  if (code === 0 && result !== undefined) return result
   throw new DeployError({
     host: node.name,
     message: 'the performance check did not finish',

@@ -1,5 +1,6 @@
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import type { Node } from '../../inventory/model.ts'
 import { withHost, type ObservedState } from '../../observe/state.ts'
 import type { Session } from '../../session/session.ts'
@@ -13,12 +14,16 @@ export async function readRoundTrips(
   const others = cluster.nodes.filter(({ name }) => name !== host)
   const args = others.flatMap(({ name, peer }) => [name, peer.address, String(peer.port)])
   const what = 'measure the round trips'
-  const { blocks, stderr } = await hostOf(connections, host).run([{ text, args }], { what, signal, timeoutMs: 60_000 })
-  if (blocks[0]?.code !== 0) {
+  const script = { text, args }
+  const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, {
+    what,
+    signal,
+    timeoutMs: 60_000,
+  })
+  if (code !== 0) {
     const next = 'fix the cause above, and run the command again'
     throw new DeployError({ host, message: 'the network cannot be measured', tried: what, answered: stderr, next })
   }
-  const { stdout } = blocks[0]
   return Object.fromEntries(others.map(({ name }) => [name, medianMs(stdout, name)]))
 }
 
@@ -42,8 +47,8 @@ export async function withExactClocks(
     cluster.nodes.map(async ({ name }) => {
       const options = { what: 'read the clock', signal, timeoutMs: 15_000 }
       const earliestMs = Date.now()
-      const { blocks } = await hostOf(connections, name).run([{ text: 'date +%s.%N' }], options)
-      return { name, clock: { hostMs: Number(blocks[0]?.stdout) * 1000, earliestMs, latestMs: Date.now() } }
+      const { stdout } = await runScript(hostOf(connections, name), { text: 'date +%s.%N' }, options)
+      return { name, clock: { hostMs: Number(stdout) * 1000, earliestMs, latestMs: Date.now() } }
     }),
   )
   return clocks.reduce((all, { name, clock }) => withHost(all, name, () => ({ clock })), seen)

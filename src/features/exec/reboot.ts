@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { hostOf } from '../../engine/observe.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
 import { task } from '../../engine/task.ts'
 import { DeployError, exitCode } from '../../base/errors.ts'
@@ -22,11 +23,10 @@ export function reboot(run: Rebooting, node: Node): Promise<void> {
   const { name } = node
   return task(emit, { id: `reboot-${name}`, what: `${name}: reboot the host` }, async () => {
     const options = { what: 'reboot the host', signal, fence, timeoutMs: 30_000 }
+    const script = { text: 'systemctl reboot' }
     // The shutdown may end the connection or the script before the answer arrives.
-    const result = await hostOf(connections, name)
-      .run([{ text: 'systemctl reboot' }], options)
-      .catch(() => undefined)
-    const failed = result?.blocks[0]?.code === 1
+    const result = await runScript(hostOf(connections, name), script, options).catch(() => undefined)
+    const failed = result?.code === 1
     // Programs can delay a shutdown for some seconds before systemd begins it.
     const untilMs = Date.now() + (failed ? 0 : 45_000)
     do {
@@ -72,8 +72,8 @@ async function readPhase(
   name: string,
 ): Promise<Phase> {
   const options = { what: 'read the boot ID', signal, timeoutMs: 15_000 }
-  const { blocks, stderr } = await hostOf(connections, name).run([markProbe(cluster, record).script], options)
-  const { code = -1, stdout } = blocks[0] ?? {}
+  const { script } = markProbe(cluster, record)
+  const { code, stdout, stderr } = await runScript(hostOf(connections, name), script, options)
   if (code !== 0) throw new DeployError(scriptFailure(name, options.what, { code, stderr }))
   return phaseIn(stdout)
 }

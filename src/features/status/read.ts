@@ -1,5 +1,6 @@
 import { shellFile } from '../../base/shell-file.ts'
 import { readOperation } from '../../engine/operation.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { starterText } from '../../etcd/found/member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { clientUrls } from '../../etcd/urls.ts'
@@ -180,10 +181,9 @@ export async function readJournals(
     const connection = connections.get(name)
     if (connection?.kind !== 'connected') return []
     const script = { text: lastLines, args: [cluster.service.name] }
-    const result = await connection.host
-      .run([script], { what: 'read the journal', signal, timeoutMs: 5000 })
-      .catch(() => undefined)
-    return [[name, lastStarts(result?.blocks[0]?.stdout ?? '')]]
+    const options = { what: 'read the journal', signal, timeoutMs: 5000 }
+    const result = await runScript(connection.host, script, options).catch(() => undefined)
+    return [[name, lastStarts(result?.stdout ?? '')]]
   })
   return new Map((await Promise.all(read)).flat())
 }

@@ -1,5 +1,6 @@
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { hostOf } from '../../engine/observe.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import type { SeeContext } from '../../observe/hosts.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
@@ -64,8 +65,8 @@ async function outputOf(
   script: Script,
   what: string,
 ): Promise<string> {
-  const { blocks } = await hostOf(connections, host).run([script], { what, signal, timeoutMs: longestMs })
-  return blocks[0]?.stdout ?? ''
+  const { stdout } = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: longestMs })
+  return stdout
 }
 
 const longestMs = 70_000

@@ -3,6 +3,7 @@ import { releaseOf, type UpgradePath } from '../../desired/upgrade-path.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { exitCode } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { minorSeries } from '../../etcd/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -31,8 +32,8 @@ export async function checkV2Keys(
       const own = clusterOn(cluster, host)
       const script = { text: findKeys, args: [layoutOf(own).etcdutl, own.paths.data, logDirOf(own)] }
       const options = { what: 'search the data for keys of v2', signal, timeoutMs: 70_000 }
-      const { blocks } = await hostOf(connections, host).run([script], options)
-      return v2Problem(host, blocks[0]?.stdout ?? '', way)
+      const { stdout } = await runScript(hostOf(connections, host), script, options)
+      return v2Problem(host, stdout, way)
     }),
   )
   return found.flat()

@@ -1,5 +1,6 @@
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { shellFile } from '../../base/shell-file.ts'
@@ -27,8 +28,12 @@ export async function readHardware({ cluster, connections, signal }: SeeContext,
   const { data, wal = data } = clusterOn(cluster, host).paths
   const what = 'read the hardware'
   const script = { text, args: [cluster.service.name, wal, data] }
-  const { blocks, stderr } = await hostOf(connections, host).run([script], { what, signal, timeoutMs: 15_000 })
-  if (blocks[0]?.code === 0) return parseHardware(blocks[0].stdout)
+  const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, {
+    what,
+    signal,
+    timeoutMs: 15_000,
+  })
+  if (code === 0) return parseHardware(stdout)
   const next = `check the file system: etcd-deploy exec --sudo --on ${host} -- df ${data}`
   throw new DeployError({ host, message: 'its hardware cannot be read', tried: what, answered: stderr, next })
 }

@@ -1,4 +1,5 @@
 import { hostOf } from '../../engine/observe.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { task } from '../../engine/task.ts'
 import { DeployError } from '../../base/errors.ts'
 import { parseHashKv } from '../../etcd/etcdctl-output.ts'
@@ -53,10 +54,10 @@ async function hashOf(
   const what = `compute the hash of the data of ${name}`
   const script = { text: hashKv, args: [...memberAccess(cluster, node), String(revision)] }
   try {
-    const { blocks } = await task(emit, { id: `hash ${name}`, what }, () =>
-      hostOf(connections, name).run([script], { what, signal, timeoutMs }),
+    const { stdout } = await task(emit, { id: `hash ${name}`, what }, () =>
+      runScript(hostOf(connections, name), script, { what, signal, timeoutMs }),
     )
-    const lines = (blocks[0]?.stdout ?? '').trim().split('\n')
+    const lines = stdout.trim().split('\n')
     const [found] = lines.flatMap((line) => parseHashKv(line) ?? [])
     if (found === undefined) return { name, why: `etcdctl endpoint hashkv failed: ${lines.at(-1)}` }
     const isBehind = lines.includes('caught up') && found.revision < highest

@@ -1,4 +1,5 @@
 import { shellFile } from '../../base/shell-file.ts'
+import { runScript } from '../../engine/run-script.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { SeeContext } from '../hosts.ts'
 import { canonicalIp } from '../../pki/sans.ts'
@@ -27,10 +28,9 @@ export async function readRejectedSources(
     const connection = connections.get(name)
     if (connection?.kind !== 'connected') return ''
     const script = { text: rejections, args: [cluster.service.name] }
-    const result = await connection.host
-      .run([script], { what: 'read the journal', signal, timeoutMs: 5000 })
-      .catch(() => undefined)
-    return result?.blocks[0]?.stdout ?? ''
+    const options = { what: 'read the journal', signal, timeoutMs: 5000 }
+    const result = await runScript(connection.host, script, options).catch(() => undefined)
+    return result?.stdout ?? ''
   })
   return rejectedSources(cluster, seen, (await Promise.all(texts)).join('\n'))
 }

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 
 import type { Emit } from '../../engine/events.ts'
 import { DeployError } from '../../base/errors.ts'
+import { runScript } from '../../engine/run-script.ts'
 import { snapshotToRestore } from '../../etcd/snapshot-status.ts'
 import { snapshotSummer } from '../../etcd/snapshot-sum.ts'
 import type { Host } from '../../host/host.ts'
@@ -51,7 +52,7 @@ export async function download(request: Download): Promise<SavedSnapshot> {
     if (header === undefined) throw unreadable(host, `its first line is not a header: ${line.slice(0, 200)}`)
   })
   try {
-    const result = await host.run([saveScript({ cluster, node, sizeBytes, saveTimeoutMs, token })], {
+    const result = await runScript(host, saveScript({ cluster, node, sizeBytes, saveTimeoutMs, token }), {
       what: 'save a snapshot',
       signal: AbortSignal.any([request.signal, stalled.signal]),
       timeoutMs: longestMs,
@@ -64,8 +65,7 @@ export async function download(request: Download): Promise<SavedSnapshot> {
         onProgress(sum.sizeBytes(), header?.sizeBytes ?? 0)
       },
     })
-    const code = result.blocks[0]?.code ?? -1
-    if (code !== 0) throw saveFailed(host, code, result.stderr)
+    if (result.code !== 0) throw saveFailed(host, result.code, result.stderr)
     if (header === undefined || header.sizeBytes !== sum.sizeBytes())
       throw unreadable(host, `${sum.sizeBytes()} bytes arrived of ${header?.sizeBytes ?? 'an unknown number'}`)
     const checked = sum.end()
@@ -95,7 +95,7 @@ export async function download(request: Download): Promise<SavedSnapshot> {
 /** The script removes its own directory, unless it was killed. */
 async function removeOnHost(cluster: Cluster, host: Host, token: string): Promise<void> {
   const options = { what: 'remove the snapshot from the host', signal: AbortSignal.timeout(5000), timeoutMs: 5000 }
-  await host.run([removeScript(cluster, token)], options).catch(() => {})
+  await runScript(host, removeScript(cluster, token), options).catch(() => {})
 }
 
 function stallWatch(host: string, firstMs: number): { signal: AbortSignal; alive(): void; stop(): void } {

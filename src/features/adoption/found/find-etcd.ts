@@ -2,6 +2,7 @@ import { shellFile } from '../../../base/shell-file.ts'
 import { bringBinaries } from '../../../desired/fetch-binaries.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { DeployError } from '../../../base/errors.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import type { Host } from '../../../host/host.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { architectureOf } from '../../../observe/parse/host.ts'
@@ -41,8 +42,8 @@ async function lendEtcdctl(host: Host, { version }: FoundEtcd, { cluster, emit, 
   const options = { what: 'lend etcdctl to the host', signal, timeoutMs: 300_000 }
   const { binaries } = cluster
   const installed = 'kind' in binaries && binaries.kind === 'installed' ? `${binaries.path}/etcdctl` : ''
-  const { blocks } = await host.run([{ text: findPlace, args: [installed] }], options)
-  const [machine = '', folder = '', hasInstalled] = (blocks[0]?.stdout ?? '').split('\n')
+  const { stdout } = await runScript(host, { text: findPlace, args: [installed] }, options)
+  const [machine = '', folder = '', hasInstalled] = stdout.split('\n')
   if (hasInstalled === 'installed') return installed
   const architecture = architectureOf(machine) ?? 'amd64'
   const wanted = { ...cluster, version: version === '' ? cluster.version : version }
@@ -58,8 +59,8 @@ async function lendEtcdctl(host: Host, { version }: FoundEtcd, { cluster, emit, 
   if (etcdctl === undefined)
     throw new DeployError({ host: host.name, message: 'the source of binaries has no etcdctl' })
   const path = `${folder}/etcdctl`
-  const lent = await host.run([{ text: lend, args: [folder], files: [{ ...etcdctl, path }] }], options)
-  if (lent.blocks[0]?.code === 0) return path
+  const lent = await runScript(host, { text: lend, args: [folder], files: [{ ...etcdctl, path }] }, options)
+  if (lent.code === 0) return path
   throw new DeployError({ host: host.name, message: 'etcdctl could not be lent to the host', answered: lent.stderr })
 }
 

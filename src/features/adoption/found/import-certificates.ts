@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { hostOf } from '../../../engine/observe.ts'
 import { DeployError, refusedError } from '../../../base/errors.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import type { NodeName } from '../../../inventory/model.ts'
 import { caKeyOf, clientCertificates, keyOf } from '../../../observe/found/access.ts'
 import { issuerOf, revocationsOf } from '../../../observe/found/admission.ts'
@@ -114,10 +115,9 @@ async function pairOf(
 async function readKeys({ connections, signal }: Session, name: NodeName, paths: readonly string[]): Promise<Secret[]> {
   const options = { what: 'read the keys of the member', signal, timeoutMs: 30_000 }
   const script = { text: 'for path do base64 -w 0 "$path"; echo; done', args: paths }
-  const { blocks, stderr } = await hostOf(connections, name).run([script], options)
-  if (blocks[0]?.code !== 0)
-    throw new DeployError({ host: name, message: 'a private key could not be read', answered: stderr })
-  const texts = blocks[0].stdout.trimEnd().split('\n')
+  const { code, stdout, stderr } = await runScript(hostOf(connections, name), script, options)
+  if (code !== 0) throw new DeployError({ host: name, message: 'a private key could not be read', answered: stderr })
+  const texts = stdout.trimEnd().split('\n')
   return Promise.all(
     texts.map(async (text, index) => {
       const file = paths[index] ?? ''

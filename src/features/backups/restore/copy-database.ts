@@ -4,6 +4,7 @@ import { join } from 'node:path'
 
 import { shellFile } from '../../../base/shell-file.ts'
 import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import { scriptFailure } from '../../../engine/script-failure.ts'
 import { task } from '../../../engine/task.ts'
 import { DeployError } from '../../../base/errors.ts'
@@ -33,13 +34,12 @@ export async function copyDatabase(
   try {
     await task(emit, named, async () => {
       const script = { text: readUnused, args: [databaseOf(cluster, host)] }
-      const { blocks, stderr } = await hostOf(connections, host).run([script], {
+      const { code, stderr } = await runScript(hostOf(connections, host), script, {
         what: named.what,
         signal,
         timeoutMs: 24 * 3_600_000,
         stdoutTo,
       })
-      const code = blocks[0]?.code ?? -1
       if (code !== 0)
         throw new DeployError({
           ...scriptFailure(host, named.what, { code, stderr }),

@@ -1,5 +1,6 @@
 import { shellFile } from '../../../base/shell-file.ts'
 import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import { BrokenDatabase } from '../../../etcd/bbolt-bytes.ts'
 import { readMeta } from '../../../etcd/bbolt-meta.ts'
 import type { NodeName } from '../../../inventory/model.ts'
@@ -24,8 +25,8 @@ async function sizesOn(
 ): Promise<{ sizeBytes: number; totalSizeBytes: number }> {
   const script = { text: readStart, args: [databaseOf(cluster, host), String(startBytes)] }
   const options = { what: 'read the size of the database', signal, timeoutMs: 30_000 }
-  const { blocks } = await hostOf(connections, host).run([script], options)
-  const [size = '', encoded = ''] = (blocks[0]?.stdout ?? '').split('\n')
+  const { stdout } = await runScript(hostOf(connections, host), script, options)
+  const [size = '', encoded = ''] = stdout.split('\n')
   const sizeBytes = Number(size)
   const start = Buffer.alloc(startBytes)
   start.write(encoded, 'base64')

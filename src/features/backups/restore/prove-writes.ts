@@ -1,4 +1,5 @@
 import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import { task } from '../../../engine/task.ts'
 import { DeployError } from '../../../base/errors.ts'
 import type { Alarm } from '../../../etcd/etcdctl-output.ts'
@@ -25,8 +26,8 @@ export async function proveWrites(
   const disarms = stored !== 0 && areOfOldMembers(alarms, ids)
   const what = disarms ? 'clear the alarms of the old cluster, and try a write' : 'try a write'
   const script = { text: prove, args: [disarms ? 'yes' : '', ...memberAccess(cluster, node)] }
-  const { blocks, stderr } = await task(emit, { id: 'prove-writes', what }, () =>
-    hostOf(connections, node.name).run([script], { what, signal, timeoutMs: 300_000, fence }),
+  const { code, stderr } = await task(emit, { id: 'prove-writes', what }, () =>
+    runScript(hostOf(connections, node.name), script, { what, signal, timeoutMs: 300_000, fence }),
   )
   if (disarms && alarms.some(({ kind }) => kind === 'CORRUPT'))
     emit({
@@ -34,7 +35,7 @@ export async function proveWrites(
       message: 'the snapshot was saved during the alarm CORRUPT, so it may have the data of a damaged member',
       next: ['if the data is wrong, use an older snapshot: etcd-deploy snapshot restore --replace FILE'],
     })
-  if (blocks[0]?.code === 0) return undefined
+  if (code === 0) return undefined
   return new DeployError({
     host: node.name,
     message: 'the data is restored, but the cluster rejects writes',

@@ -1,6 +1,7 @@
 import { quoteFileName } from '../../../base/quote.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { refusalOn, type Problem } from '../../../engine/problem.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import { kibToRestore } from '../../../etcd/restore-amounts.ts'
 import type { HostCluster, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
@@ -47,8 +48,8 @@ async function describe(
 ): Promise<Problem[]> {
   const script = { text: listUsage, args: [path, cluster.backup?.directory ?? ''] }
   const options = { what: 'see what takes the space', signal, timeoutMs: 60_000 }
-  const { blocks } = await hostOf(connections, host).run([script], options)
-  const usage = [...(blocks[0]?.stdout ?? '').matchAll(/^(\d+)\t(.*)$/gm)]
+  const { stdout } = await runScript(hostOf(connections, host), script, options)
+  const usage = [...stdout.matchAll(/^(\d+)\t(.*)$/gm)]
     .map(([, kib, name]) => ({ mib: Math.ceil(Number(kib) / 1024), name }))
     .toSorted((a, b) => b.mib - a.mib)
   const entries = path === clusterOn(cluster, host).paths.data ? on.dataEntries : on.walEntries

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import { task } from '../../../engine/task.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { snapshotSummer } from '../../../etcd/snapshot-sum.ts'
@@ -34,7 +35,8 @@ export async function fetchBackup(
   const sum = snapshotSummer()
   try {
     await task(emit, named, async () => {
-      const result = await hostOf(connections, host).run([{ text: 'cat -- "$1"', args: [path] }], {
+      const script = { text: 'cat -- "$1"', args: [path] }
+      const result = await runScript(hostOf(connections, host), script, {
         what: named.what,
         signal,
         timeoutMs: 24 * 3_600_000,
@@ -45,7 +47,7 @@ export async function fetchBackup(
         },
       })
       const checked = sum.end()
-      const broken = result.blocks[0]?.code === 0 ? ('broken' in checked ? checked.broken : undefined) : result.stderr
+      const broken = result.code === 0 ? ('broken' in checked ? checked.broken : undefined) : result.stderr
       if (broken !== undefined)
         throw new DeployError({
           host,

@@ -1,6 +1,7 @@
 import { hostOf } from '../../../engine/observe.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import { DeployError, usageError } from '../../../base/errors.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { shellFile } from '../../../base/shell-file.ts'
@@ -30,9 +31,8 @@ export function readBackupHosts({ cluster, connections, signal }: Context): Prom
       const { data, wal = '' } = clusterOn(cluster, host).paths
       const script = { text: list, args: [directory, data, wal, cluster.service.name] }
       try {
-        const { blocks, stderr } = await hostOf(connections, host).run([script], options)
-        const [block] = blocks
-        if (block?.code === 0) return parseBackups(cluster, host, block.stdout, Date.now())
+        const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options)
+        if (code === 0) return parseBackups(cluster, host, stdout, Date.now())
         return { host, notListed: stderr.trim().split('\n').at(-1) ?? '' }
       } catch (error) {
         if (signal.aborted || !(error instanceof DeployError)) throw error

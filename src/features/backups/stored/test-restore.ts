@@ -1,3 +1,4 @@
+import { runScript, type ScriptResult } from '../../../engine/run-script.ts'
 import { programSettings, restoreTest, assignments } from '../job/texts.ts'
 import { bytesContent } from '../../../desired/file.ts'
 import { hostOf } from '../../../engine/observe.ts'
@@ -5,7 +6,7 @@ import { task } from '../../../engine/task.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { keysHashOf } from '../../../etcd/snapshot-hash.ts'
 import { minorSeries } from '../../../etcd/versions.ts'
-import type { FilePut, RunResult } from '../../../host/host.ts'
+import type { FilePut } from '../../../host/host.ts'
 import { backdated } from '../../../pki/backdated.ts'
 import { makeCa } from '../../../pki/ca.ts'
 import { makeLeaf } from '../../../pki/leaf.ts'
@@ -32,14 +33,13 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
       next: 'fix that, then run the same command again; a restore does not need this test',
     })
   return task(session.emit, { id: 'restore-test', what }, async () => {
-    const { blocks, stderr } = await runTest(session, tested, what).catch((error: unknown) => {
+    const { code, stdout, stderr } = await runTest(session, tested, what).catch((error: unknown) => {
       throw session.signal.aborted || !(error instanceof DeployError) ? error : cannotTest(error.message)
     })
-    const [block] = blocks
-    const result = /^tested .*/m.exec(block?.stdout ?? '')?.[0]
-    if (block?.code === 0 && result !== undefined) return result
+    const result = /^tested .*/m.exec(stdout)?.[0]
+    if (code === 0 && result !== undefined) return result
     const cause = /^(?:test failed|cannot test): (.*)/m.exec(stderr)?.[1] ?? stderr.trim()
-    if (block?.code !== badFile) throw cannotTest(cause)
+    if (code !== badFile) throw cannotTest(cause)
     throw new DeployError({
       host,
       message: 'the snapshot could not be restored in a test',
@@ -63,7 +63,7 @@ export async function testBeforeRestore(session: Session, tested: Tested): Promi
 /** The exit code of backup-test.sh. */
 const badFile = 65
 
-async function runTest(session: Session, tested: Tested, what: string): Promise<RunResult> {
+async function runTest(session: Session, tested: Tested, what: string): Promise<ScriptResult> {
   const { cluster, connections, signal } = session
   const { host } = tested
   const programs = await missingPrograms(session, host, folder)
@@ -81,7 +81,7 @@ async function runTest(session: Session, tested: Tested, what: string): Promise<
   const neededKiB = uploadedKiB === undefined ? 0 : Math.ceil(3 * uploadedKiB) + 256 * 1024
   const args = [folder, 'path' in tested ? tested.path : `${folder}/snapshot.db`, String(neededKiB)]
   // The script has its own limits, which grow with the file.
-  return hostOf(connections, host).run([{ text: run, args, files }], { what, signal, timeoutMs: 24 * 3_600_000 })
+  return runScript(hostOf(connections, host), { text: run, args, files }, { what, signal, timeoutMs: 24 * 3_600_000 })
 }
 
 /** The facts about the file with which the host compares the restored data. */

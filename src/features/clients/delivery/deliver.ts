@@ -3,6 +3,7 @@ import type { Emit } from '../../../engine/events.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { combineErrors, DeployError, exitCode } from '../../../base/errors.ts'
+import { runScript } from '../../../engine/run-script.ts'
 import type { Delivery } from '../../../inventory/model.ts'
 import { newestOf } from '../../../pki/client-files.ts'
 import { openPki } from '../../../pki/open.ts'
@@ -101,11 +102,9 @@ async function recordCommands(
   const errors = unrecorded.map(async ({ delivery: { client, machine, directory }, script }) => {
     const host = machine.name
     // After a lost connection, the next run tries again.
-    const result = await hostOf(connections, host)
-      .run([script], options)
-      .catch(() => undefined)
+    const result = await runScript(hostOf(connections, host), script, options).catch(() => undefined)
     if (result === undefined) return []
-    if (result.blocks[0]?.code !== 0) {
+    if (result.code !== 0) {
       const next = `fix this error on the machine, or correct tls.clients.${client}.deliver.reloadWith`
       return [
         new DeployError({
