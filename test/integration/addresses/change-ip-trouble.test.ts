@@ -10,7 +10,6 @@ import { addressesNow, otherOf } from '../support/addresses-now.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { ending, expectDone, eventText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -28,7 +27,7 @@ afterAll(async () => {
   await labReset(hosts)
 })
 
-test.runIf(isIncluded('change-ip with faults'))(
+test(
   'if the host of the member loses power during change-ip, the same command finishes',
   { timeout: 600_000 },
   async () => {
@@ -44,7 +43,7 @@ test.runIf(isIncluded('change-ip with faults'))(
   },
 )
 
-test.runIf(isIncluded('change-ip with faults'))(
+test(
   'if the member loses its peers during change-ip, the command waits for it, or the same command finishes',
   { timeout: 600_000 },
   async () => {

@@ -9,10 +9,8 @@ import { hostOutput, labHost, labReset, labUp, onHost, spareAddress, stateFiles,
 import { clientsAt, clientsOf, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('change-ip')
 let site: Site
 
 beforeAll(async () => {
@@ -44,59 +42,53 @@ test('refuses addresses that are in use, missing, unknown or invalid before it w
   expect(readFileSync(site.file, 'utf8')).toBe(source)
 })
 
-test.runIf(included)(
-  'up prints the change-ip command for an address that was edited by hand, and that command moves the member',
-  async () => {
-    const [old, other] = [labHost('node2').address, otherAddress('node2')]
-    await setAddresses('node2', [old, other])
-    const source = readFileSync(site.file, 'utf8')
-    writeFileSync(site.file, source.replace(old, other))
-    // known_hosts has no key for this address yet.
-    const up = await site.run(['up', '--accept-new-host-keys'])
-    expect(up.code, up.stdout).toBe(3)
-    const line = new RegExp(`etcd-deploy (change-ip node2 ${other})$`, 'm').exec(problemText(up))?.[1]
-    expect(line, problemText(up)).toBeDefined()
-    const run = await site.run([...(line ?? '').split(' '), '--yes', '--no-snapshot'])
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(await peerUrls()).toContain(`https://${other}:2380`)
-    const back = await site.run(['change-ip', 'node2', old, '--yes', '--no-snapshot'])
-    expect(back.code, back.stdout).toBe(0)
-    expect(readFileSync(site.file, 'utf8')).toBe(source)
-  },
-)
+test('up prints the change-ip command for an address that was edited by hand, and that command moves the member', async () => {
+  const [old, other] = [labHost('node2').address, otherAddress('node2')]
+  await setAddresses('node2', [old, other])
+  const source = readFileSync(site.file, 'utf8')
+  writeFileSync(site.file, source.replace(old, other))
+  // known_hosts has no key for this address yet.
+  const up = await site.run(['up', '--accept-new-host-keys'])
+  expect(up.code, up.stdout).toBe(3)
+  const line = new RegExp(`etcd-deploy (change-ip node2 ${other})$`, 'm').exec(problemText(up))?.[1]
+  expect(line, problemText(up)).toBeDefined()
+  const run = await site.run([...(line ?? '').split(' '), '--yes', '--no-snapshot'])
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(await peerUrls()).toContain(`https://${other}:2380`)
+  const back = await site.run(['change-ip', 'node2', old, '--yes', '--no-snapshot'])
+  expect(back.code, back.stdout).toBe(0)
+  expect(readFileSync(site.file, 'utf8')).toBe(source)
+})
 
-test.runIf(included)(
-  'if code computes the address, change-ip prints the edit and stays unfinished until the user has made it',
-  async () => {
-    const [old, other] = [labHost('node1').address, otherAddress('node1')]
-    await setAddresses('node1', [old, other])
-    const source = readFileSync(site.file, 'utf8')
-    writeFileSync(site.file, source.replace(`"${old}"`, `process.env['NODE1'] ?? "${old}"`))
-    const computed = readFileSync(site.file, 'utf8')
-    const run = await site.run(['change-ip', 'node1', other, '--yes', '--no-snapshot'])
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(run.stdout).toContain(`nodes.node1.address: '${other}' (now '${old}')`)
-    expect(await peerUrls()).toContain(`https://${other}:2380`)
-    expect(readFileSync(site.file, 'utf8')).toBe(computed)
-    const up = await site.run('up')
-    expect(up.code).toBe(3)
-    expect(problemText(up)).toMatch(/change-ip is unfinished/)
-    expect((await site.run('status')).stdout).toMatch(/change-ip/)
-    const env = { NODE1: other }
-    const closed = await site.run('change-ip', { env })
-    expect(closed.code, closed.stdout).toBe(0)
-    const after = await site.run('up', { env })
-    expect(after.code, after.stdout).toBe(0)
-    expect(summaryOf(after)).toMatchObject({ changed: [], restarted: [] })
-    const back = await site.run(['change-ip', 'node1', old, '--yes', '--no-snapshot'], { env })
-    expect(back.code, back.stdout).toBe(0)
-    writeFileSync(site.file, source)
-    expect((await site.run('change-ip')).code).toBe(0)
-    expect((await site.run('up')).code).toBe(0)
-  },
-)
+test('if code computes the address, change-ip prints the edit and stays unfinished until the user has made it', async () => {
+  const [old, other] = [labHost('node1').address, otherAddress('node1')]
+  await setAddresses('node1', [old, other])
+  const source = readFileSync(site.file, 'utf8')
+  writeFileSync(site.file, source.replace(`"${old}"`, `process.env['NODE1'] ?? "${old}"`))
+  const computed = readFileSync(site.file, 'utf8')
+  const run = await site.run(['change-ip', 'node1', other, '--yes', '--no-snapshot'])
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(run.stdout).toContain(`nodes.node1.address: '${other}' (now '${old}')`)
+  expect(await peerUrls()).toContain(`https://${other}:2380`)
+  expect(readFileSync(site.file, 'utf8')).toBe(computed)
+  const up = await site.run('up')
+  expect(up.code).toBe(3)
+  expect(problemText(up)).toMatch(/change-ip is unfinished/)
+  expect((await site.run('status')).stdout).toMatch(/change-ip/)
+  const env = { NODE1: other }
+  const closed = await site.run('change-ip', { env })
+  expect(closed.code, closed.stdout).toBe(0)
+  const after = await site.run('up', { env })
+  expect(after.code, after.stdout).toBe(0)
+  expect(summaryOf(after)).toMatchObject({ changed: [], restarted: [] })
+  const back = await site.run(['change-ip', 'node1', old, '--yes', '--no-snapshot'], { env })
+  expect(back.code, back.stdout).toBe(0)
+  writeFileSync(site.file, source)
+  expect((await site.run('change-ip')).code).toBe(0)
+  expect((await site.run('up')).code).toBe(0)
+})
 
-test.runIf(included)('moves a member to a DNS name and back while its ssh.host differs from its address', async () => {
+test('moves a member to a DNS name and back while its ssh.host differs from its address', async () => {
   const { address, sshPort = 22 } = labHost('node3')
   const name = 'etcd3.lab.test'
   await Promise.all(hosts.map((host) => hostOutput(host, `echo '${address} ${name}' >>/etc/hosts`)))
@@ -118,7 +110,7 @@ test.runIf(included)('moves a member to a DNS name and back while its ssh.host d
   expect((await site.run('up')).code).toBe(0)
 })
 
-test.runIf(included)('refuses a new address where the host has another SSH key', async () => {
+test('refuses a new address where the host has another SSH key', async () => {
   await labUp({ hosts: 4 })
   const [old, other, stranger] = [labHost('node2').address, otherAddress('node2'), labHost('node4').address]
   const known = join(site.folder, 'known_hosts')
@@ -155,21 +147,18 @@ test('moves a member whose host has both addresses without a failed write, and e
   expect(summaryOf(again).changed).toEqual([])
 })
 
-test.runIf(included)(
-  'up removes an old address that the host no longer has from the certificates, without a restart',
-  async () => {
-    const old = labHost('node2').address
-    await setAddresses('node2', [otherAddress('node2')])
-    // Open connections of the member came from the deleted address. TCP would notice this only after a minute or more.
-    await hostOutput('node2', 'systemctl restart etcd')
-    const run = await site.run('up')
-    expect(run.code, run.stdout).toBe(0)
-    expect(summaryOf(run).restarted).toEqual([])
-    expect(await namings(old)).toEqual([])
-  },
-)
+test('up removes an old address that the host no longer has from the certificates, without a restart', async () => {
+  const old = labHost('node2').address
+  await setAddresses('node2', [otherAddress('node2')])
+  // Open connections of the member came from the deleted address. TCP would notice this only after a minute or more.
+  await hostOutput('node2', 'systemctl restart etcd')
+  const run = await site.run('up')
+  expect(run.code, run.stdout).toBe(0)
+  expect(summaryOf(run).restarted).toEqual([])
+  expect(await namings(old)).toEqual([])
+})
 
-test.runIf(included)('moves a member whose old address is already gone, with the help of the others', async () => {
+test('moves a member whose old address is already gone, with the help of the others', async () => {
   const [old, other] = [labHost('node3').address, otherAddress('node3')]
   await setAddresses('node3', [other])
   const recorder = await startRecorder(await clientsAt(site, { node2: otherAddress('node2'), node3: undefined }))
@@ -183,7 +172,7 @@ test.runIf(included)('moves a member whose old address is already gone, with the
   expect(readFileSync(site.file, 'utf8')).not.toContain(`"${old}"`)
 })
 
-test.runIf(included)(
+test(
   'if all addresses are gone, the members form the cluster again at the new ones and keep their data',
   { timeout: 300_000 },
   async () => {

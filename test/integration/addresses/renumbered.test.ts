@@ -7,12 +7,11 @@ import { footprints } from '../support/footprint.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const map = hosts.map((host) => `${labHost(host).address}=${otherAddress(host)}`).join(',')
 
-describe.runIf(isIncluded('renumbered hosts'))('changed addresses', () => {
+describe('changed addresses', () => {
   let site: Site
 
   beforeEach(async () => {

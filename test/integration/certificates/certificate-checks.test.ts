@@ -10,11 +10,10 @@ import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
-describe.runIf(isIncluded('certificate checks'))('certificates are verified before members get them', () => {
+describe('certificates are verified before members get them', () => {
   let site: Site
 
   beforeAll(async () => {

@@ -6,14 +6,13 @@ import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 /** The library of Debian's package libfaketime sets the clock of a single process. */
 const library = '/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1'
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const at = (time: string) => ({ env: { LD_PRELOAD: library, FAKETIME: time } })
 
-describe.runIf(isIncluded('clocks') && existsSync(library))('a wrong clock of the controller', () => {
+describe.runIf(existsSync(library))('a wrong clock of the controller', () => {
   let site: Site
 
   beforeAll(async () => {

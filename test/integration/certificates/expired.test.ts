@@ -9,31 +9,26 @@ import { message } from '../support/message.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const full = process.env['FULL'] === '1'
 const dayMs = 86_400_000
 const yearMs = 365 * dayMs
 
-test.runIf(isIncluded('expired certificates'))(
-  'rotate-certs restores a cluster that lost its quorum because all certificates expired',
-  async () => {
-    const site = await siteOn(hosts)
-    expect((await site.run('up')).code).toBe(0)
-    await hostOutput('node1', 'etcdctl put kept through-it-all')
-    const expiry = await issueAgain(await storeOf(site), 25)
-    expect((await site.run('up')).code).toBe(0)
-    await expiredAndRestarted(expiry)
-    const started = await startTimes(hosts)
-    const run = await site.run('rotate-certs')
-    expect(run.code, run.stdout).toBe(0)
-    expect(await startTimes(hosts)).toEqual(started)
-    await expectBack(site)
-  },
-)
+test('rotate-certs restores a cluster that lost its quorum because all certificates expired', async () => {
+  const site = await siteOn(hosts)
+  expect((await site.run('up')).code).toBe(0)
+  await hostOutput('node1', 'etcdctl put kept through-it-all')
+  const expiry = await issueAgain(await storeOf(site), 25)
+  expect((await site.run('up')).code).toBe(0)
+  await expiredAndRestarted(expiry)
+  const started = await startTimes(hosts)
+  const run = await site.run('rotate-certs')
+  expect(run.code, run.stdout).toBe(0)
+  expect(await startTimes(hosts)).toEqual(started)
+  await expectBack(site)
+})
 
-test.each(full ? (['the quorum is lost', 'open connections still work'] as const) : [])(
+test.each(['the quorum is lost', 'open connections still work'] as const)(
   'the CA has expired too, and %s: rotate-certs names --ca, which restores the cluster',
   async (and) => {
     const site = await siteOn(hosts)

@@ -6,153 +6,133 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
-import { testSeed } from '../../instruments/seeded.ts'
 import { labReset, type NodeName } from '../../lab/lab.ts'
 import { preparePkiTools, type PkiTools } from '../../lab/releases/pki-tools.ts'
 import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { cfsslCa, easyRsaCa, opensslCa, readPair, type ForeignCa, type ForeignPair } from '../support/foreign-ca.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { clientFile, storeOf } from '../support/store.ts'
 import { summaryOf, stoppedMembers } from '../support/run-events.ts'
+import { cases } from '../support/tier.ts'
 
 type Maker = [tool: string, make: (at: string) => Promise<ForeignCa>]
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const tools = await preparePkiTools()
 const makers: Maker[] = [['openssl ca', opensslCa], ...('reason' in tools ? [] : makersOf(tools))]
-const seed = testSeed()
-const sampled = makers[seed % makers.length]
-const full = process.env['FULL'] === '1'
-const chosen = full || sampled === undefined ? makers : [sampled]
-/** Without FULL, either the test that rotates to etcd-deploy's own CA runs, or the test that rotates to another imported one. */
-const leavesIt = makers.length === 1 || (seed >>> 8) % 2 === 0
 /** Pairs each tool with another one for the next CA. The two CAs of cfssl have the same subject, which etcd-deploy refuses. */
-const rotations = chosen.map((maker): [...Maker, next: Maker] => {
+const rotations = cases(makers.slice(0, 1), makers.slice(1)).map((maker): [...Maker, next: Maker] => {
   return [...maker, makers[(makers.indexOf(maker) + 2) % makers.length] ?? maker]
 })
 
-test('cfssl and easy-rsa are installed', ({ skip }) => {
-  skip('reason' in tools, `cfssl and easy-rsa: ${'reason' in tools ? tools.reason : ''}`)
-  console.log(`imported: ${chosen.map(([tool]) => tool).join(', ')}; repeat with SEED=${seed}`)
-  expect(makers).toHaveLength(4)
-})
+describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypted in pki/', (tool, make, next) => {
+  let site: Site
+  let foreign: ForeignCa
+  let app: Required<Tls>
+  let gone: ForeignPair
+  let passphrase: string
 
-describe.runIf(isIncluded('imported CA')).each(rotations)(
-  'a cluster with a CA of %s, whose key is stored encrypted in pki/',
-  (tool, make, next) => {
-    let site: Site
-    let foreign: ForeignCa
-    let app: Required<Tls>
-    let gone: ForeignPair
-    let passphrase: string
+  beforeAll(async () => {
+    await labReset(hosts)
+    site = await newSite({ nodes: hosts })
+    passphrase = join(site.folder, 'ca.pass')
+    writeFileSync(passphrase, 'battery staple\n', { mode: 0o600 })
+    site.edit({ tls: { pki: { dir: 'pki', passphrase: { file: passphrase } } } })
+    foreign = await make(folderIn(site, 'foreign'))
+    const pair = await foreign.client('app')
+    gone = await foreign.client('gone')
+    app = { ca: readFileSync(foreign.cert, 'utf8'), ...readPair(pair) }
+  })
 
-    beforeAll(async () => {
-      await labReset(hosts)
-      site = await newSite({ nodes: hosts })
-      passphrase = join(site.folder, 'ca.pass')
-      writeFileSync(passphrase, 'battery staple\n', { mode: 0o600 })
-      site.edit({ tls: { pki: { dir: 'pki', passphrase: { file: passphrase } } } })
-      foreign = await make(folderIn(site, 'foreign'))
-      const pair = await foreign.client('app')
-      gone = await foreign.client('gone')
-      app = { ca: readFileSync(foreign.cert, 'utf8'), ...readPair(pair) }
-    })
+  afterAll(() => site.remove())
 
-    afterAll(() => site.remove())
+  test("members accept the tool's clients and reject those that the tool had revoked", async () => {
+    const stale = { ca: app.ca, ...readPair(gone) }
+    const taken = await certs(site, 'import-ca', ...importOptions(foreign), '--crl', await foreign.revoke(gone))
+    expect(taken.code, taken.stderr).toBe(0)
+    expect(readFileSync(join(site.pki, 'test', '1', 'ca.key'), 'utf8')).toContain('BEGIN ENCRYPTED PRIVATE KEY')
+    const run = await site.run('up')
+    expect(run.code, run.stdout + run.stderr).toBe(0)
+    await expectAccepted(hosts, app)
+    await expectRefused(hosts, stale)
+    expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(app.ca).fingerprint)
+    await expectNothingToDo(site)
+  })
 
-    test("members accept the tool's clients and reject those that the tool had revoked", async () => {
-      const stale = { ca: app.ca, ...readPair(gone) }
-      const taken = await certs(site, 'import-ca', ...importOptions(foreign), '--crl', await foreign.revoke(gone))
+  test('a wrong passphrase ends with exit code 2, names the passphrase and changes nothing', async () => {
+    writeFileSync(passphrase, 'horse staple\n')
+    onTestFinished(() => writeFileSync(passphrase, 'battery staple\n'))
+    const [before, { revision }] = [await footprints(hosts), await storeOf(site)]
+    const runs = [
+      await site.run('rotate-certs'),
+      await site.run(['rotate-certs', '--ca', '--no-snapshot']),
+      await certs(site, 'issue', 'other'),
+    ]
+    for (const run of runs) {
+      expect(run.code, run.stdout + run.stderr).toBe(2)
+      expect(run.stdout + run.stderr).toMatch(/passphrase/)
+    }
+    expect(await footprints(hosts)).toEqual(before)
+    expect((await storeOf(site)).revision).toBe(revision)
+  })
+
+  test('rotates to a CA of etcd-deploy without an interruption for clients', { timeout: 300_000 }, async () => {
+    const recorder = await startRecorder(clientsWith(hosts, app))
+    await rotate(site, ['--ca'])
+    const bundled = { ...app, ca: clientFile(site, 'ca.crt') }
+    recorder.use(clientsWith(hosts, bundled))
+    await rotate(site, ['--ca', '--continue'])
+    await expectAccepted(hosts, bundled)
+    const ours = await issued(site, 'app')
+    recorder.use(clientsWith(hosts, ours))
+    const last = await rotate(site, ['--ca', '--continue'])
+    const report = await recorder.stop()
+    expect(stoppedMembers(last).toSorted()).toEqual(hosts)
+    console.log(`away from ${tool}`)
+    expectUnharmed(report, { longestGapMs: 2000 })
+    await expectRefused(hosts, { ...bundled, ca: ours.ca })
+    await expectAccepted(hosts, ours)
+    expect((await storeOf(site)).ca().subject).toMatch(/^CN=etcd CA test/)
+    await expectNothingToDo(site)
+  })
+
+  test.runIf(make !== next[1])(
+    'rotates to another imported CA without an interruption for clients of either CA',
+    { timeout: 300_000 },
+    async () => {
+      const [otherTool, makeOther] = next
+      const other = await makeOther(folderIn(site, 'other'))
+      const [theirs, stale] = [await other.client('theirs'), await other.client('stale')]
+      const [pair, revoked] = [readPair(theirs), readPair(stale)]
+      const taken = await certs(site, 'import-ca', ...importOptions(other), '--crl', await other.revoke(stale))
       expect(taken.code, taken.stderr).toBe(0)
-      expect(readFileSync(join(site.pki, 'test', '1', 'ca.key'), 'utf8')).toContain('BEGIN ENCRYPTED PRIVATE KEY')
-      const run = await site.run('up')
-      expect(run.code, run.stdout + run.stderr).toBe(0)
-      await expectAccepted(hosts, app)
-      await expectRefused(hosts, stale)
-      expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(app.ca).fingerprint)
+      expect(taken.stderr).toMatch(/rotate-certs --ca --to imported/)
+
+      const before = await issued(site, 'app')
+      const recorder = await startRecorder(clientsWith(hosts, before))
+      await rotate(site, ['--ca', '--to', 'imported'])
+      const ca = clientFile(site, 'ca.crt')
+      expect(ca).toContain(readCertificate(readFileSync(other.cert)).pem.trim())
+      await expectAccepted(hosts, { ca, ...pair })
+      await expectRefused(hosts, { ca, ...revoked })
+      recorder.use(clientsWith(hosts, { ...before, ca }))
+      await rotate(site, ['--ca', '--to', 'imported', '--continue'])
+      recorder.use(clientsWith(hosts, { ca, ...pair }))
+      await rotate(site, ['--ca', '--to', 'imported', '--continue'])
+      const report = await recorder.stop()
+      console.log(`to ${otherTool}`)
+      expectUnharmed(report, { longestGapMs: 2000 })
+      const alone = { ca: readFileSync(other.cert, 'utf8'), ...pair }
+      await expectAccepted(hosts, alone)
+      await expectRefused(hosts, { ca: alone.ca, ...revoked })
+      await expectRefused(hosts, { ...before, ca: alone.ca })
+      expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(alone.ca).fingerprint)
       await expectNothingToDo(site)
-    })
-
-    test('a wrong passphrase ends with exit code 2, names the passphrase and changes nothing', async () => {
-      writeFileSync(passphrase, 'horse staple\n')
-      onTestFinished(() => writeFileSync(passphrase, 'battery staple\n'))
-      const [before, { revision }] = [await footprints(hosts), await storeOf(site)]
-      const runs = [
-        await site.run('rotate-certs'),
-        await site.run(['rotate-certs', '--ca', '--no-snapshot']),
-        await certs(site, 'issue', 'other'),
-      ]
-      for (const run of runs) {
-        expect(run.code, run.stdout + run.stderr).toBe(2)
-        expect(run.stdout + run.stderr).toMatch(/passphrase/)
-      }
-      expect(await footprints(hosts)).toEqual(before)
-      expect((await storeOf(site)).revision).toBe(revision)
-    })
-
-    test.runIf(full || leavesIt)(
-      'rotates to a CA of etcd-deploy without an interruption for clients',
-      { timeout: 300_000 },
-      async () => {
-        const recorder = await startRecorder(clientsWith(hosts, app))
-        await rotate(site, ['--ca'])
-        const bundled = { ...app, ca: clientFile(site, 'ca.crt') }
-        recorder.use(clientsWith(hosts, bundled))
-        await rotate(site, ['--ca', '--continue'])
-        await expectAccepted(hosts, bundled)
-        const ours = await issued(site, 'app')
-        recorder.use(clientsWith(hosts, ours))
-        const last = await rotate(site, ['--ca', '--continue'])
-        const report = await recorder.stop()
-        expect(stoppedMembers(last).toSorted()).toEqual(hosts)
-        console.log(`away from ${tool}`)
-        expectUnharmed(report, { longestGapMs: 2000 })
-        await expectRefused(hosts, { ...bundled, ca: ours.ca })
-        await expectAccepted(hosts, ours)
-        expect((await storeOf(site)).ca().subject).toMatch(/^CN=etcd CA test/)
-        await expectNothingToDo(site)
-      },
-    )
-
-    test.runIf((full || !leavesIt) && make !== next[1])(
-      'rotates to another imported CA without an interruption for clients of either CA',
-      { timeout: 300_000 },
-      async () => {
-        const [otherTool, makeOther] = next
-        const other = await makeOther(folderIn(site, 'other'))
-        const [theirs, stale] = [await other.client('theirs'), await other.client('stale')]
-        const [pair, revoked] = [readPair(theirs), readPair(stale)]
-        const taken = await certs(site, 'import-ca', ...importOptions(other), '--crl', await other.revoke(stale))
-        expect(taken.code, taken.stderr).toBe(0)
-        expect(taken.stderr).toMatch(/rotate-certs --ca --to imported/)
-
-        const before = await issued(site, 'app')
-        const recorder = await startRecorder(clientsWith(hosts, before))
-        await rotate(site, ['--ca', '--to', 'imported'])
-        const ca = clientFile(site, 'ca.crt')
-        expect(ca).toContain(readCertificate(readFileSync(other.cert)).pem.trim())
-        await expectAccepted(hosts, { ca, ...pair })
-        await expectRefused(hosts, { ca, ...revoked })
-        recorder.use(clientsWith(hosts, { ...before, ca }))
-        await rotate(site, ['--ca', '--to', 'imported', '--continue'])
-        recorder.use(clientsWith(hosts, { ca, ...pair }))
-        await rotate(site, ['--ca', '--to', 'imported', '--continue'])
-        const report = await recorder.stop()
-        console.log(`to ${otherTool}`)
-        expectUnharmed(report, { longestGapMs: 2000 })
-        const alone = { ca: readFileSync(other.cert, 'utf8'), ...pair }
-        await expectAccepted(hosts, alone)
-        await expectRefused(hosts, { ca: alone.ca, ...revoked })
-        await expectRefused(hosts, { ...before, ca: alone.ca })
-        expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(alone.ca).fingerprint)
-        await expectNothingToDo(site)
-      },
-    )
-  },
-)
+    },
+  )
+})
 
 /** Runs one part of a rotation: to the next pause, or to the end. */
 async function rotate(site: Site, options: string[]): Promise<Run> {

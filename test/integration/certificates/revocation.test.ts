@@ -14,10 +14,8 @@ import { startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { clientLeaf, tlsOf } from '../support/store.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const full = process.env['FULL'] === '1'
 const crl = '/etc/etcd/tls/client.crl'
 const clients = { stays: { cn: 'stays' }, first: { cn: 'first' }, second: { cn: 'second' }, third: { cn: 'third' } }
 let site: Site
@@ -76,35 +74,29 @@ test('up and rotate-certs issue no new certificate for a revoked client, and up 
   expect((await clientLeaf(site, 'first', 1)).serial).toBe(serial)
 })
 
-test.runIf(full)(
-  'with an invalid revocation list a member rejects all clients, and up replaces the list without a restart',
-  async () => {
-    const [stays, started] = [await tlsOf(site, 'stays', 1), await startTimes(hosts)]
-    await hostOutput('node2', `echo garbage >${crl}`)
-    await expectRefused(['node2'], stays)
-    const run = await site.run('up')
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(changesOf(run)).toEqual(['node2: install CA bundles and revocation lists'])
-    await expectAccepted(hosts, stays)
-    await expectRefused(hosts, await tlsOf(site, 'first', 1))
-    expect(await startTimes(hosts)).toEqual(started)
-  },
-)
+test('with an invalid revocation list a member rejects all clients, and up replaces the list without a restart', async () => {
+  const [stays, started] = [await tlsOf(site, 'stays', 1), await startTimes(hosts)]
+  await hostOutput('node2', `echo garbage >${crl}`)
+  await expectRefused(['node2'], stays)
+  const run = await site.run('up')
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(changesOf(run)).toEqual(['node2: install CA bundles and revocation lists'])
+  await expectAccepted(hosts, stays)
+  await expectRefused(hosts, await tlsOf(site, 'first', 1))
+  expect(await startTimes(hosts)).toEqual(started)
+})
 
-test.runIf(isIncluded('revocation with faults'))(
-  'with invalid revocation lists on all members nobody can connect, and up still replaces them',
-  async () => {
-    const [stays, started] = [await tlsOf(site, 'stays', 1), await startTimes(hosts)]
-    for (const host of hosts) await hostOutput(host, `: >${crl}; echo garbage >/etc/etcd/tls/peer.crl`)
-    await expectRefused(hosts, stays)
-    const run = await site.run('up')
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(changesOf(run).toSorted()).toEqual(hosts.map((host) => `${host}: install CA bundles and revocation lists`))
-    await expectAccepted(hosts, stays)
-    expect(await startTimes(hosts)).toEqual(started)
-    await expectHealthy('node3')
-  },
-)
+test('with invalid revocation lists on all members nobody can connect, and up still replaces them', async () => {
+  const [stays, started] = [await tlsOf(site, 'stays', 1), await startTimes(hosts)]
+  for (const host of hosts) await hostOutput(host, `: >${crl}; echo garbage >/etc/etcd/tls/peer.crl`)
+  await expectRefused(hosts, stays)
+  const run = await site.run('up')
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(changesOf(run).toSorted()).toEqual(hosts.map((host) => `${host}: install CA bundles and revocation lists`))
+  await expectAccepted(hosts, stays)
+  expect(await startTimes(hosts)).toEqual(started)
+  await expectHealthy('node3')
+})
 
 test('an older revocation list readmits a revoked client until the next run', async () => {
   const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 365 } as const
@@ -132,31 +124,28 @@ test("revoking a member's certificate warns that the member stays, and up replac
   expect(await startTimes(hosts)).toEqual(started)
 })
 
-test.runIf(isIncluded('revocation with faults'))(
-  'if a host is down, the command names it and exits with 1, and a later up installs the list there',
-  async () => {
-    const second = await tlsOf(site, 'second', 1)
-    await killHost('node3')
-    const run = await revoke('second')
-    expect(run.code, run.stdout).toBe(1)
-    expect(problemText(run)).toMatch(/the revocation list is not on node3/)
-    expect(problemText(run)).toMatch(/etcd-deploy up/)
-    await expectRefused(['node1', 'node2'], second)
-    const list = await site.run('certs list')
-    expect(list.code, list.stderr).toBe(0)
-    expect(JSON.parse(list.stdout)).toMatchObject({
-      notSeen: expect.arrayContaining([expect.objectContaining({ host: 'node3', what: 'its files' })]),
-    })
-    await startHost('node3')
-    const healthy = (): Promise<boolean> => expectHealthy('node1').then(() => true, () => false) // prettier-ignore
-    await expect.poll(healthy, { timeout: 30_000 }).toBe(true)
-    await expectAccepted(['node3'], second)
-    const up = await site.run('up')
-    expect(up.code, up.stdout).toBe(0)
-    expect(summaryOf(up)).toMatchObject({ changed: ['node3'], restarted: [] })
-    await expectRefused(hosts, second)
-  },
-)
+test('if a host is down, the command names it and exits with 1, and a later up installs the list there', async () => {
+  const second = await tlsOf(site, 'second', 1)
+  await killHost('node3')
+  const run = await revoke('second')
+  expect(run.code, run.stdout).toBe(1)
+  expect(problemText(run)).toMatch(/the revocation list is not on node3/)
+  expect(problemText(run)).toMatch(/etcd-deploy up/)
+  await expectRefused(['node1', 'node2'], second)
+  const list = await site.run('certs list')
+  expect(list.code, list.stderr).toBe(0)
+  expect(JSON.parse(list.stdout)).toMatchObject({
+    notSeen: expect.arrayContaining([expect.objectContaining({ host: 'node3', what: 'its files' })]),
+  })
+  await startHost('node3')
+  const healthy = (): Promise<boolean> => expectHealthy('node1').then(() => true, () => false) // prettier-ignore
+  await expect.poll(healthy, { timeout: 30_000 }).toBe(true)
+  await expectAccepted(['node3'], second)
+  const up = await site.run('up')
+  expect(up.code, up.stdout).toBe(0)
+  expect(summaryOf(up)).toMatchObject({ changed: ['node3'], restarted: [] })
+  await expectRefused(hosts, second)
+})
 
 test('revocation works while a CA rotation is paused', { timeout: 300_000 }, async () => {
   const third = await tlsOf(site, 'third', 1)
@@ -170,8 +159,7 @@ test('revocation works while a CA rotation is paused', { timeout: 300_000 }, asy
   const next = await site.run(['rotate-certs', '--ca', '--continue'])
   expect(next.code, next.stdout).toBe(0)
   expect(notesOf(next)).toMatch(/for stays: /)
-  // `second` is only revoked if the test with a host that is down runs.
-  expect(notesOf(next)).not.toMatch(/for (first|third): /)
+  expect(notesOf(next)).not.toMatch(/for (first|second|third): /)
   const [cert = '', key = ''] = ['stays.crt', 'stays.key'].map((name) =>
     readFileSync(join(site.pki, 'test', 'clients', 'stays', name), 'utf8'),
   )

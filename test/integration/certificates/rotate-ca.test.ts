@@ -13,83 +13,70 @@ import { differing, servedSerials, startTimes } from '../support/served-certific
 import { copyFolder, newSite, type Site } from '../support/site.ts'
 import { clientFile, storeOf, tlsOf } from '../support/store.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const begin = ['rotate-certs', '--ca']
-const isRotated = isIncluded('CA rotation under load')
-const included = isRotated || isIncluded('rotation with faults') || isIncluded('CA rotation aborted')
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   await labReset(hosts)
   site = await newSite({ nodes: hosts, tls: { clients: { app: { cn: 'app' } } } })
   await expectDone(site.run('up'))
 })
 
 afterAll(() => {
-  if (included) site.remove()
+  site.remove()
 })
 
-test.runIf(isIncluded('rotation with faults'))(
-  'if a host is down, the rotation names it, exits with 1 and changes nothing',
-  async () => {
-    const others: NodeName[] = ['node1', 'node2']
-    await killHost('node3')
-    onTestFinished(async () => {
-      await startHost('node3')
-      await expectHealthySoon()
-    })
-    const before = await footprints(others)
-    const run = await site.run(begin)
-    expect(run.code, run.stdout).toBe(1)
-    expect(problemText(run)).toMatch(/^node3$/m)
-    expect(await footprints(others)).toEqual(before)
-    expect((await storeOf(site)).authorities).toHaveLength(1)
-  },
-)
+test('if a host is down, the rotation names it, exits with 1 and changes nothing', async () => {
+  const others: NodeName[] = ['node1', 'node2']
+  await killHost('node3')
+  onTestFinished(async () => {
+    await startHost('node3')
+    await expectHealthySoon()
+  })
+  const before = await footprints(others)
+  const run = await site.run(begin)
+  expect(run.code, run.stdout).toBe(1)
+  expect(problemText(run)).toMatch(/^node3$/m)
+  expect(await footprints(others)).toEqual(before)
+  expect((await storeOf(site)).authorities).toHaveLength(1)
+})
 
-test.runIf(isIncluded('CA rotation aborted'))(
-  '--abort at the first pause restores the old CA without downtime',
-  async () => {
-    const recorder = await startRecorder(clientsWith(hosts, await tlsOf(site, 'app')))
-    expect((await site.run(begin)).code).toBe(0)
-    const back = await site.run([...begin, '--abort'])
-    const report = await recorder.stop()
-    expect(back.code, back.stdout).toBe(0)
-    expectUnharmed(report, { longestGapMs: 2000 })
-    expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
-    await expectNothingUnfinished(site)
-  },
-)
+test('--abort at the first pause restores the old CA without downtime', async () => {
+  const recorder = await startRecorder(clientsWith(hosts, await tlsOf(site, 'app')))
+  expect((await site.run(begin)).code).toBe(0)
+  const back = await site.run([...begin, '--abort'])
+  const report = await recorder.stop()
+  expect(back.code, back.stdout).toBe(0)
+  expectUnharmed(report, { longestGapMs: 2000 })
+  expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
+  await expectNothingUnfinished(site)
+})
 
-test.runIf(isIncluded('CA rotation aborted'))(
-  '--abort at the second pause restores the old CA after another pause for clients of the new CA',
-  async () => {
-    const old = await tlsOf(site, 'app')
-    const recorder = await startRecorder(clientsWith(hosts, old))
-    expect((await site.run(begin)).code).toBe(0)
-    recorder.use(clientsWith(hosts, { ...old, ca: clientFile(site, 'ca.crt') }))
-    expect((await site.run([...begin, '--continue'])).code).toBe(0)
-    recorder.use(clientsWith(hosts, clientFileTls(site)))
-    const back = await site.run([...begin, '--abort'])
-    expect(back.code, back.stdout).toBe(0)
-    expect(eventsOf(back, 'pause')).toHaveLength(1)
-    expect(stoppedMembers(back)).toEqual([])
-    recorder.use(clientsWith(hosts, clientFileTls(site)))
-    const end = await site.run([...begin, '--abort', '--continue'])
-    const report = await recorder.stop()
-    expect(end.code, end.stdout).toBe(0)
-    expectUnharmed(report, { longestGapMs: 2000 })
-    expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
-    await expectNothingUnfinished(site)
-    // Clients that never got the new CA can connect again.
-    await expectAccepted(hosts, old)
-  },
-)
+test('--abort at the second pause restores the old CA after another pause for clients of the new CA', async () => {
+  const old = await tlsOf(site, 'app')
+  const recorder = await startRecorder(clientsWith(hosts, old))
+  expect((await site.run(begin)).code).toBe(0)
+  recorder.use(clientsWith(hosts, { ...old, ca: clientFile(site, 'ca.crt') }))
+  expect((await site.run([...begin, '--continue'])).code).toBe(0)
+  recorder.use(clientsWith(hosts, clientFileTls(site)))
+  const back = await site.run([...begin, '--abort'])
+  expect(back.code, back.stdout).toBe(0)
+  expect(eventsOf(back, 'pause')).toHaveLength(1)
+  expect(stoppedMembers(back)).toEqual([])
+  recorder.use(clientsWith(hosts, clientFileTls(site)))
+  const end = await site.run([...begin, '--abort', '--continue'])
+  const report = await recorder.stop()
+  expect(end.code, end.stdout).toBe(0)
+  expectUnharmed(report, { longestGapMs: 2000 })
+  expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
+  await expectNothingUnfinished(site)
+  // Clients that never got the new CA can connect again.
+  await expectAccepted(hosts, old)
+})
 
-test.runIf(isRotated)(
+test(
   'the rotation has three stages and two pauses, and clients lose nothing under load',
   { timeout: 300_000 },
   async () => {
@@ -160,7 +147,7 @@ test.runIf(isRotated)(
   },
 )
 
-test.runIf(isRotated)('a repetition of a completed rotation creates no second CA', async () => {
+test('a repetition of a completed rotation creates no second CA', async () => {
   const before = await storeOf(site)
   const run = await site.run(begin)
   expect(run.code, run.stdout).toBe(0)

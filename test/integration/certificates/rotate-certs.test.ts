@@ -8,7 +8,6 @@ import { hostOutput, killHost, labHost, labReset, startHost, type NodeName } fro
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
 
@@ -79,32 +78,29 @@ test('--if-expiring prints nothing and exits with 0 if no certificate expires so
   expect(await footprints(hosts)).toEqual(before)
 })
 
-test.runIf(isIncluded('rotation with faults'))(
-  '--if-expiring replaces only certificates that expire soon',
-  async () => {
-    site.edit({ tls: { leafDays: 10 } })
-    expect((await site.run(['rotate-certs', '--only', 'server', '--on', 'node1,node3'])).code).toBe(0)
-    site.edit({ tls: { leafDays: 365 } })
-    const [before, started] = [await servedSerials(hosts), await startTimes(hosts)]
-    const status = await site.run('status')
-    expect(status.stdout).toMatch(/certificate/)
-    const run = await runEtcdDeploy(['rotate-certs', site.file, '--if-expiring', '30d'], {
-      timeoutMs: 60_000,
-      env: site.env,
-    })
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(run.stdout + run.stderr).toMatch(/node1[^]*install/)
-    expect(differing(before, await servedSerials(hosts))).toEqual(['node1 server', 'node3 server'])
-    expect(await startTimes(hosts)).toEqual(started)
-    const { notAfter } = await shakeHands(labHost('node1').address, 2379)
-    expect(notAfter.getTime() - Date.now()).toBeGreaterThan(360 * 86_400_000)
-    const again = await runEtcdDeploy(['rotate-certs', site.file, '--if-expiring', '30d'], {
-      timeoutMs: 60_000,
-      env: site.env,
-    })
-    expect(again).toMatchObject({ code: 0, stdout: '', stderr: '' })
-  },
-)
+test('--if-expiring replaces only certificates that expire soon', async () => {
+  site.edit({ tls: { leafDays: 10 } })
+  expect((await site.run(['rotate-certs', '--only', 'server', '--on', 'node1,node3'])).code).toBe(0)
+  site.edit({ tls: { leafDays: 365 } })
+  const [before, started] = [await servedSerials(hosts), await startTimes(hosts)]
+  const status = await site.run('status')
+  expect(status.stdout).toMatch(/certificate/)
+  const run = await runEtcdDeploy(['rotate-certs', site.file, '--if-expiring', '30d'], {
+    timeoutMs: 60_000,
+    env: site.env,
+  })
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(run.stdout + run.stderr).toMatch(/node1[^]*install/)
+  expect(differing(before, await servedSerials(hosts))).toEqual(['node1 server', 'node3 server'])
+  expect(await startTimes(hosts)).toEqual(started)
+  const { notAfter } = await shakeHands(labHost('node1').address, 2379)
+  expect(notAfter.getTime() - Date.now()).toBeGreaterThan(360 * 86_400_000)
+  const again = await runEtcdDeploy(['rotate-certs', site.file, '--if-expiring', '30d'], {
+    timeoutMs: 60_000,
+    env: site.env,
+  })
+  expect(again).toMatchObject({ code: 0, stdout: '', stderr: '' })
+})
 
 test('new certificates have the names that the inventory has now', async () => {
   site.edit({ tls: { sans: ['etcd.example.com'] } })
@@ -126,25 +122,22 @@ test('a member with a damaged key works again without a restart', async () => {
   expect(stoppedMembers(run)).toEqual([])
 })
 
-test.runIf(isIncluded('rotation with faults'))(
-  'if a host is down, the others get new certificates, the exit code is 1, and the next run finishes',
-  async () => {
-    const others: NodeName[] = ['node1', 'node2']
-    const before = await servedSerials(hosts)
-    await killHost('node3')
-    const run = await site.run('rotate-certs')
-    expect(run.code, run.stdout).toBe(1)
-    expect(problemText(run)).toMatch(/not rotated, as they could not be reached: node3/)
-    const between = await servedSerials(others)
-    expect(differing(before, between)).toEqual(everyLeaf.filter((leaf) => !leaf.startsWith('node3')))
-    await startHost('node3')
-    await expect.poll(() => expectHealthy('node1').then(() => true, () => false), { timeout: 30_000 }).toBe(true) // prettier-ignore
-    const rerun = await site.run('rotate-certs')
-    expect(rerun.code, rerun.stdout).toBe(0)
-    expect(differing(before, await servedSerials(hosts)).toSorted()).toEqual(everyLeaf.toSorted())
-    expect(summaryOf(await site.run('up'))).toMatchObject({ changed: [], restarted: [] })
-  },
-)
+test('if a host is down, the others get new certificates, the exit code is 1, and the next run finishes', async () => {
+  const others: NodeName[] = ['node1', 'node2']
+  const before = await servedSerials(hosts)
+  await killHost('node3')
+  const run = await site.run('rotate-certs')
+  expect(run.code, run.stdout).toBe(1)
+  expect(problemText(run)).toMatch(/not rotated, as they could not be reached: node3/)
+  const between = await servedSerials(others)
+  expect(differing(before, between)).toEqual(everyLeaf.filter((leaf) => !leaf.startsWith('node3')))
+  await startHost('node3')
+  await expect.poll(() => expectHealthy('node1').then(() => true, () => false), { timeout: 30_000 }).toBe(true) // prettier-ignore
+  const rerun = await site.run('rotate-certs')
+  expect(rerun.code, rerun.stdout).toBe(0)
+  expect(differing(before, await servedSerials(hosts)).toSorted()).toEqual(everyLeaf.toSorted())
+  expect(summaryOf(await site.run('up'))).toMatchObject({ changed: [], restarted: [] })
+})
 
 test('in a cluster without TLS the command refuses and names up', async () => {
   const empty = await newSite({ nodes: hosts, cluster: 'other' })

@@ -4,24 +4,19 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Clients } from '../../instruments/recorder.ts'
-import { hostOutput, labHost, labReset, labUp, onHost, type NodeName } from '../../lab/lab.ts'
-import { newestRelease } from '../../lab/releases/prepare.ts'
+import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { clientsOf } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
+import { cases } from '../support/tier.ts'
 
-const full = process.env['FULL'] === '1'
-const { version: newest } = await newestRelease()
-const all = wantedReleases.map((each): string => each.version)
-const versions = full ? all : [newest]
+const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.16')
 
-beforeAll(() => labUp({ hosts: 5 }))
-
-describe.runIf(isIncluded('tls enable by version')).each(versions)('etcd %s', (version) => {
-  const hosts: NodeName[] = full ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
+describe.each(cases(['3.6.16'], otherVersions))('etcd %s', (version) => {
+  const hosts: NodeName[] =
+    version !== '3.6.16' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
   let site: Site
 
   beforeAll(async () => {

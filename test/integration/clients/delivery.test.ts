@@ -4,7 +4,6 @@ import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import type { DeliverOptions } from '../../../src/inventory/define.ts'
 import { bundleOf } from '../../../src/pki/certificate.ts'
 import { cutPort, healPorts, hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { eventsOf, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
@@ -51,7 +50,7 @@ async function expectDelivered(hosts = machines): Promise<void> {
     )
 }
 
-describe.runIf(isIncluded('delivered certificates'))('delivery', () => {
+describe('delivery', () => {
   withHosts(['node1'])
 
   test('plan shows it, and up installs the files on a node and on another machine', async () => {
@@ -132,7 +131,7 @@ describe.runIf(isIncluded('delivered certificates'))('delivery', () => {
   })
 })
 
-describe.runIf(isIncluded('delivered certificates'))('tls enable', () => {
+describe('tls enable', () => {
   withHosts(['node1'])
 
   test('delivers before it turns off http', { timeout: 240_000 }, async () => {
@@ -145,7 +144,7 @@ describe.runIf(isIncluded('delivered certificates'))('tls enable', () => {
   })
 })
 
-describe.runIf(isIncluded('delivered CA'))('a CA rotation', () => {
+describe('a CA rotation', () => {
   withHosts(members)
   const rotate = (...more: string[]) => site.run(['rotate-certs', '--ca', '--no-snapshot', ...more])
 

@@ -2,7 +2,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { installEtcdctl, installPackages, members, settingsFor } from './programs.ts'
 
@@ -13,7 +12,7 @@ function forDnsmasq(zone: string): string {
     .replaceAll(/^(\S+)\. \d+ IN A (\S+)$/gm, 'host-record=$1,$2')
 }
 
-test.runIf(isIncluded('SRV records') && debianMissing() === undefined)(
+test.runIf(debianMissing() === undefined)(
   'etcdctl of each release finds the members by the printed records',
   { timeout: 600_000 },
   async () => {

@@ -8,23 +8,24 @@ import type { Tls } from '../../instruments/grpc.ts'
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, leadership } from '../support/cluster.ts'
-import { includedKinds } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
 import { installEtcdctl, installPackages, members, settingsFor } from './programs.ts'
+import { cases } from '../support/tier.ts'
 
 const { address } = labHost('node4')
 const url = `https://${address}:2379`
 const quota = { 'quota-backend-bytes': '16MiB' } as const
-const kinds: Record<string, Partial<SiteOptions>> = {
-  '/readyz on the client port': { settings: quota },
-  '/health on the metrics port': {
-    version: '3.4.23',
-    settings: { ...quota, 'listen-metrics-urls': 'http://0.0.0.0:2381' },
-  },
-}
-const isDrawn = includedKinds('haproxy', Object.keys(kinds))
+const kinds = cases<[kind: string, options: Partial<SiteOptions>]>(
+  [['/readyz on the client port', { settings: quota }]],
+  [
+    [
+      '/health on the metrics port',
+      { version: '3.4.23', settings: { ...quota, 'listen-metrics-urls': 'http://0.0.0.0:2381' } },
+    ],
+  ],
+)
 const patience = { timeout: 60_000, interval: 250 }
 /** Added to the printed file: a log of the member of each connection, and the results of the checks. */
 const instruments = `  log /dev/log local0 info
@@ -38,8 +39,8 @@ listen stats
   stats uri /
 `
 
-for (const [kind, options] of Object.entries(kinds))
-  describe.runIf(isDrawn(kind) && debianMissing() === undefined)(`haproxy that checks ${kind}`, () => {
+for (const [kind, options] of kinds)
+  describe.runIf(debianMissing() === undefined)(`haproxy that checks ${kind}`, () => {
     let site: Site
     let tls: Tls | undefined
 

@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { allowReboots } from '../support/reboots.ts'
 import { eventsOf, expectDone, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -38,7 +37,7 @@ const nightly = (days = 30) => site.run(['rotate-certs', '--if-expiring', `${day
 const serverCertificate = (): Promise<string> => hostOutput('node1', 'cat /etc/etcd/tls/server.crt')
 const silence = { code: 0, stdout: '', stderr: '' }
 
-describe.runIf(isIncluded('nightly jobs'))('deliveries and a CA rotation', { timeout: 200_000 }, () => {
+describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
   withHosts(['node1'])
   const rotate = (...more: string[]) => site.run(['rotate-certs', '--ca', '--no-snapshot', '--allow-downtime', ...more])
   const byHand = { byHand: { cn: 'by-hand', days: 10 } }
@@ -114,7 +113,7 @@ describe.runIf(isIncluded('nightly jobs'))('deliveries and a CA rotation', { tim
   })
 })
 
-describe.runIf(isIncluded('nightly jobs'))('tls enable and exec --rolling', { timeout: 200_000 }, () => {
+describe('tls enable and exec --rolling', { timeout: 200_000 }, () => {
   withHosts(['node1', 'node2'])
   const enable = (...more: string[]) => site.run(['tls enable', '--no-snapshot', '--allow-downtime', '--yes', ...more])
   const rolling = (...more: string[]) => site.run(['exec', '--rolling', '--allow-downtime', '--sudo', ...more])

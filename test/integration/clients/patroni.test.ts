@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import { storeOf } from '../support/store.ts'
@@ -24,7 +23,7 @@ postgresql:
 const journal = (): Promise<string> => hostOutput('node4', 'journalctl -u patroni -o cat')
 const patience = { timeout: 120_000, interval: 1000 }
 
-test.runIf(isIncluded('Patroni') && debianMissing() === undefined)(
+test.runIf(debianMissing() === undefined)(
   'Patroni leads with the printed settings, and keeps its lead while the CA is replaced',
   { timeout: 900_000 },
   async () => {

@@ -5,7 +5,6 @@ import { sansOf } from '../../../src/pki/sans.ts'
 import type { StoredLeaf } from '../../../src/pki/store.ts'
 import { shakeHands } from '../../instruments/handshakes.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
@@ -16,17 +15,12 @@ import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-eve
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const at = '/etc/etcd/tls'
-const seed = testSeed()
-/** With FULL all of these files are replaced, otherwise one of them. */
-const replacing = ['server certificate', 'peer certificate', 'keys'] as const
-const chosen = process.env['FULL'] === '1' ? replacing : [replacing[seed % replacing.length]]
 let site: Site
 
 beforeAll(async () => {
   await labReset(hosts)
   site = await newSite({ nodes: hosts })
   await expectDone(site.run('up'))
-  console.log(`replaced: ${chosen.join(', ')}; repeat with SEED=${seed}`)
 })
 
 afterAll(() => site.remove())
@@ -56,54 +50,45 @@ test('--max-days exits with 4 and names the certificates that expire so soon, ot
   expect(due).toHaveLength(2 * hosts.length + 1)
 })
 
-test.runIf(chosen.includes('server certificate'))(
-  'certs list reports a server certificate of another CA, and up replaces it without a restart',
-  async () => {
-    const [stray, started] = [await strayLeaf(), await startTimes(hosts)]
-    await write('node2', 'server.crt', stray.certificate.pem)
-    await write('node2', 'server.key', stray.key.reveal())
-    await expect(trustedBy('node2')).rejects.toThrow(/self.signed|unable to (get|verify)|issuer|signature/i)
-    const { certificates } = await listed()
-    expect(certificates.flatMap(({ mismatches }) => mismatches)).toEqual([
-      `the disk of node2 has serial ${stray.serial}, which is not in pki/`,
-    ])
-    const run = await site.run('up')
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(changesOf(run)).toEqual(['node2: install server certificate'])
-    await trustedBy('node2')
-    await expectHealthy('node2')
-    expect(await startTimes(hosts)).toEqual(started)
-  },
-)
+test('certs list reports a server certificate of another CA, and up replaces it without a restart', async () => {
+  const [stray, started] = [await strayLeaf(), await startTimes(hosts)]
+  await write('node2', 'server.crt', stray.certificate.pem)
+  await write('node2', 'server.key', stray.key.reveal())
+  await expect(trustedBy('node2')).rejects.toThrow(/self.signed|unable to (get|verify)|issuer|signature/i)
+  const { certificates } = await listed()
+  expect(certificates.flatMap(({ mismatches }) => mismatches)).toEqual([
+    `the disk of node2 has serial ${stray.serial}, which is not in pki/`,
+  ])
+  const run = await site.run('up')
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(changesOf(run)).toEqual(['node2: install server certificate'])
+  await trustedBy('node2')
+  await expectHealthy('node2')
+  expect(await startTimes(hosts)).toEqual(started)
+})
 
-test.runIf(chosen.includes('peer certificate'))(
-  'rotate-certs replaces a peer certificate of another CA with all others',
-  async () => {
-    const [stray, started] = [await strayLeaf(), await startTimes(hosts)]
-    await write('node1', 'peer.crt', stray.certificate.pem)
-    await write('node1', 'peer.key', stray.key.reveal())
-    const run = await site.run('rotate-certs')
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect((await listed()).certificates.flatMap(({ mismatches }) => mismatches)).toEqual([])
-    expect(await startTimes(hosts)).toEqual(started)
-  },
-)
+test('rotate-certs replaces a peer certificate of another CA with all others', async () => {
+  const [stray, started] = [await strayLeaf(), await startTimes(hosts)]
+  await write('node1', 'peer.crt', stray.certificate.pem)
+  await write('node1', 'peer.key', stray.key.reveal())
+  const run = await site.run('rotate-certs')
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect((await listed()).certificates.flatMap(({ mismatches }) => mismatches)).toEqual([])
+  expect(await startTimes(hosts)).toEqual(started)
+})
 
-test.runIf(chosen.includes('keys'))(
-  'members with keys that do not match reject all clients, and up replaces the keys without a restart',
-  async () => {
-    const started = await startTimes(hosts)
-    const stray = await strayLeaf()
-    for (const name of ['server.key', 'peer.key']) await write('node3', name, stray.key.reveal())
-    await expect(shakeHands(labHost('node3').address, 2379)).rejects.toThrow(/alert|ECONNRESET/)
-    const run = await site.run('up')
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(changesOf(run)).toEqual(['node3: install server certificate, peer certificate'])
-    await trustedBy('node3')
-    await expectHealthy('node1')
-    expect(await startTimes(hosts)).toEqual(started)
-  },
-)
+test('members with keys that do not match reject all clients, and up replaces the keys without a restart', async () => {
+  const started = await startTimes(hosts)
+  const stray = await strayLeaf()
+  for (const name of ['server.key', 'peer.key']) await write('node3', name, stray.key.reveal())
+  await expect(shakeHands(labHost('node3').address, 2379)).rejects.toThrow(/alert|ECONNRESET/)
+  const run = await site.run('up')
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(changesOf(run)).toEqual(['node3: install server certificate, peer certificate'])
+  await trustedBy('node3')
+  await expectHealthy('node1')
+  expect(await startTimes(hosts)).toEqual(started)
+})
 
 test('a host whose clock is earlier than its certificate is reported, and nothing is changed', async () => {
   const fake = '/usr/local/sbin/date'

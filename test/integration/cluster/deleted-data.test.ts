@@ -3,11 +3,10 @@ import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
-describe.runIf(isIncluded('purged packages'))('deleted data', () => {
+describe('deleted data', () => {
   let site: Site
 
   beforeAll(async () => {

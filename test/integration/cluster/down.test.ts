@@ -4,10 +4,8 @@ import { expectHealthy, leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 import { expectDone, problemsOf, stoppedMembers, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('data after down')
 
 beforeEach(async () => {
   await labReset(hosts)
@@ -65,7 +63,7 @@ test('down asks for the name of the cluster, and is refused without a terminal',
   expect(await footprints(['node1'])).toEqual(before)
 })
 
-test.runIf(included)('down --purge also deletes data that an earlier down renamed', async () => {
+test('down --purge also deletes data that an earlier down renamed', async () => {
   const site = await siteWithCluster({ nodes: ['node1'] })
   await expectDone(site.run(['down', '--yes']))
   await expectDone(site.run('up'))
@@ -73,25 +71,22 @@ test.runIf(included)('down --purge also deletes data that an earlier down rename
   expect(await left('node1')).toBe('LoadState=not-found\nActiveState=inactive\n')
 })
 
-test.runIf(included)(
-  'the data directory may be a mount point with lost+found, and the WAL may have its own',
-  async () => {
-    await hostOutput(
-      'node1',
-      `mkdir -p /var/lib/etcd /srv/wal; mount -t tmpfs -o size=900m disk /var/lib/etcd; mount -t tmpfs -o size=900m wal /srv/wal
+test('the data directory may be a mount point with lost+found, and the WAL may have its own', async () => {
+  await hostOutput(
+    'node1',
+    `mkdir -p /var/lib/etcd /srv/wal; mount -t tmpfs -o size=900m disk /var/lib/etcd; mount -t tmpfs -o size=900m wal /srv/wal
      mkdir /var/lib/etcd/lost+found /srv/wal/lost+found`,
-    )
-    const site = await siteWithCluster({ nodes: ['node1'], paths: { wal: '/srv/wal' } })
-    await expectHealthy('node1')
-    await expectDone(site.run(['down', '--yes']))
-    expect(await hostOutput('node1', 'ls -A /var/lib/etcd; mountpoint /var/lib/etcd')).toMatch(
-      /^lost\+found\nmember\.\d{4}-\S+\n\/var\/lib\/etcd is a mountpoint/,
-    )
-    expect(await hostOutput('node1', 'ls /srv/wal')).toMatch(/^lost\+found\n\S+\.\d{4}-\d\d-\d\dT\d{6}Z\n$/)
-    await expectDone(site.run('up'))
-    await expectHealthy('node1')
-  },
-)
+  )
+  const site = await siteWithCluster({ nodes: ['node1'], paths: { wal: '/srv/wal' } })
+  await expectHealthy('node1')
+  await expectDone(site.run(['down', '--yes']))
+  expect(await hostOutput('node1', 'ls -A /var/lib/etcd; mountpoint /var/lib/etcd')).toMatch(
+    /^lost\+found\nmember\.\d{4}-\S+\n\/var\/lib\/etcd is a mountpoint/,
+  )
+  expect(await hostOutput('node1', 'ls /srv/wal')).toMatch(/^lost\+found\n\S+\.\d{4}-\d\d-\d\dT\d{6}Z\n$/)
+  await expectDone(site.run('up'))
+  await expectHealthy('node1')
+})
 
 test('restart stops one member at a time, the leader last', async () => {
   const site = await siteWithCluster()

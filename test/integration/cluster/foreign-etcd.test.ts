@@ -3,13 +3,12 @@ import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const otherUnit = '[Service]\\nExecStart=/root/etcd --data-dir /var/lib/etcd\\n'
 const movesData = /^ *etcd-deploy exec --sudo -- sh -c '(.*)'$/m
 
-describe.runIf(isIncluded('foreign etcd'))('data that the inventory does not describe', () => {
+describe('data that the inventory does not describe', () => {
   let site: Site
 
   beforeAll(async () => {

@@ -6,7 +6,6 @@ import { footprints } from '../support/footprint.ts'
 import { message } from '../support/message.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 import { eventsOf, expectDone, problemsOf, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
@@ -28,7 +27,7 @@ async function tokens(): Promise<string[]> {
 /** Counts the events before the first start of a member: lock and stage, then begin and end of six changes for each of three hosts. */
 const lastBeforeStart = 2 + 2 * 3 * 6
 
-test.runIf(isIncluded('bootstrap killed')).each([
+test.each([
   { when: 'before any member starts', killAt: lastBeforeStart, started: false },
   { when: 'while members start', killAt: lastBeforeStart + 2, started: true },
   {
@@ -49,59 +48,50 @@ test.runIf(isIncluded('bootstrap killed')).each([
   expect(summaryOf(await site.run('up')).changed).toEqual([])
 })
 
-test.runIf(isIncluded('bootstrap killed'))(
-  'Ctrl-C while members start leaves no temporary files, and the same command resumes',
-  async () => {
-    const site = await siteFor()
-    const run = await site.run('up', { killAt: lastBeforeStart + 1, signal: 'SIGINT' })
-    expect(run.code).toBe(130)
-    expect(problemText(run)).toMatch(/interrupted[^]*run the same command again/)
-    message('Ctrl-C', run)
-    await expectDone(site.run('up'))
-    await expectHealthy('node1')
-  },
-)
+test('Ctrl-C while members start leaves no temporary files, and the same command resumes', async () => {
+  const site = await siteFor()
+  const run = await site.run('up', { killAt: lastBeforeStart + 1, signal: 'SIGINT' })
+  expect(run.code).toBe(130)
+  expect(problemText(run)).toMatch(/interrupted[^]*run the same command again/)
+  message('Ctrl-C', run)
+  await expectDone(site.run('up'))
+  await expectHealthy('node1')
+})
 
-test.runIf(isIncluded('bootstrap with faults'))(
-  'if a peer port is blocked for 30 s while members start, up names the member that it waits for, and succeeds',
-  async () => {
-    const site = await siteFor()
-    const running = site.run('up')
-    // By now preflight has ended, and the binaries are being sent.
-    await untilFileOn('node3', '/opt/etcd/bin')
-    await cutPort('node3', 2380, 'both')
-    await sleep(30_000)
-    await healPorts('node3')
-    const run = await running
-    expect(run.code, run.stdout).toBe(0)
-    expect(run.seconds).toBeGreaterThan(30)
-    const states = eventsOf(run, 'progress').filter(({ state }) => state !== undefined)
-    const last = (host: string) => states.findLast((event) => event.host === host && event.state !== 'healthy')?.state
-    expect(last('node3')).toBe('waiting for peers')
-    const order = states.filter(({ state }) => state === 'healthy').map(({ host }) => host)
-    expect(order.at(-1)).toBe('node3')
-    await expectHealthy('node3')
-  },
-)
+test('if a peer port is blocked for 30 s while members start, up names the member that it waits for, and succeeds', async () => {
+  const site = await siteFor()
+  const running = site.run('up')
+  // By now preflight has ended, and the binaries are being sent.
+  await untilFileOn('node3', '/opt/etcd/bin')
+  await cutPort('node3', 2380, 'both')
+  await sleep(30_000)
+  await healPorts('node3')
+  const run = await running
+  expect(run.code, run.stdout).toBe(0)
+  expect(run.seconds).toBeGreaterThan(30)
+  const states = eventsOf(run, 'progress').filter(({ state }) => state !== undefined)
+  const last = (host: string) => states.findLast((event) => event.host === host && event.state !== 'healthy')?.state
+  expect(last('node3')).toBe('waiting for peers')
+  const order = states.filter(({ state }) => state === 'healthy').map(({ host }) => host)
+  expect(order.at(-1)).toBe('node3')
+  await expectHealthy('node3')
+})
 
-test.runIf(isIncluded('bootstrap with faults'))(
-  'up resumes a bootstrap that failed because of its settings once they are correct',
-  async () => {
-    // Members would connect to each other through this proxy.
-    const site = await siteFor({ service: { dropIn: ['Environment=HTTPS_PROXY=http://127.0.0.1:9'] } })
-    site.edit({ ssh: { ...site.inventory.ssh, timeouts: { start: '8s' } } })
-    const failed = await site.run('up')
-    expect(failed.code).toBe(1)
-    expect(new Set(problemsOf(failed).map(({ host }) => host))).toEqual(new Set(hosts))
-    expect(problemText(failed)).toMatch(/the member did not become healthy/)
-    message('members that connect through a proxy', failed)
-    const begun = await tokens()
-    site.edit({ service: {} })
-    await expectDone(site.run('up'))
-    await expectHealthy('node1')
-    expect(await tokens()).toEqual(begun)
-  },
-)
+test('up resumes a bootstrap that failed because of its settings once they are correct', async () => {
+  // Members would connect to each other through this proxy.
+  const site = await siteFor({ service: { dropIn: ['Environment=HTTPS_PROXY=http://127.0.0.1:9'] } })
+  site.edit({ ssh: { ...site.inventory.ssh, timeouts: { start: '8s' } } })
+  const failed = await site.run('up')
+  expect(failed.code).toBe(1)
+  expect(new Set(problemsOf(failed).map(({ host }) => host))).toEqual(new Set(hosts))
+  expect(problemText(failed)).toMatch(/the member did not become healthy/)
+  message('members that connect through a proxy', failed)
+  const begun = await tokens()
+  site.edit({ service: {} })
+  await expectDone(site.run('up'))
+  await expectHealthy('node1')
+  expect(await tokens()).toEqual(begun)
+})
 
 test('a member starts by itself after its host has lost power', async () => {
   const site = await siteFor()

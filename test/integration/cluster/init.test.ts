@@ -7,9 +7,7 @@ import { labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { isIncluded } from '../support/is-included.ts'
 
-const included = isIncluded('init')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 /** The temporary home directory of the user, and the directory for the inventory. */
 let home: string
@@ -39,7 +37,7 @@ function flags(...more: string[]): string[] {
   return ['init', '--cluster', 'test', '--etcd', '3.6.16', '--nodes', nodes, '--key', stateFiles.key, ...more]
 }
 
-test.runIf(included)('init tests the hosts and writes an inventory that up accepts', async () => {
+test('init tests the hosts and writes an inventory that up accepts', async () => {
   const before = await footprints(hosts)
   const { code, stdout, stderr } = await run(flags('--user', 'deploy', '--json'))
   expect(code, stdout + stderr).toBe(0)
@@ -63,7 +61,7 @@ test.runIf(included)('init tests the hosts and writes an inventory that up accep
   await expectHealthy('node1')
 })
 
-test.runIf(included)('init names a host on which the user cannot become root, and writes nothing', async () => {
+test('init names a host on which the user cannot become root, and writes nothing', async () => {
   const { code, stderr } = await run(flags('--user', 'ops'))
   expect(code, stderr).toBe(1)
   for (const host of hosts) expect(stderr).toContain(host)
@@ -71,7 +69,7 @@ test.runIf(included)('init names a host on which the user cannot become root, an
   expect(existsSync(join(folder, 'inventory.ts'))).toBe(false)
 })
 
-test.runIf(included)('init accepts the password of sudo in a file', async () => {
+test('init accepts the password of sudo in a file', async () => {
   const { code, stderr } = await run(flags('--user', 'ops', '--sudo', `file:${stateFiles.opsPassword}`))
   expect(code, stderr).toBe(0)
   expect(readFileSync(join(folder, 'inventory.ts'), 'utf8')).toContain(
@@ -79,15 +77,12 @@ test.runIf(included)('init accepts the password of sudo in a file', async () => 
   )
 })
 
-test.runIf(included)(
-  'without a terminal init refuses unknown host keys with exit code 3, unless a flag accepts them',
-  async () => {
-    writeFileSync(join(home, '.ssh/known_hosts'), '')
-    const refused = await run(flags('--user', 'root', '--sudo', 'no'))
-    expect(refused.code, refused.stderr).toBe(3)
-    expect(existsSync(join(folder, 'inventory.ts'))).toBe(false)
-    const accepted = await run(flags('--user', 'root', '--sudo', 'no', '--accept-new-host-keys'))
-    expect(accepted.code, accepted.stderr).toBe(0)
-    expect(readFileSync(join(home, '.ssh/known_hosts'), 'utf8')).toContain(labHost('node1').address)
-  },
-)
+test('without a terminal init refuses unknown host keys with exit code 3, unless a flag accepts them', async () => {
+  writeFileSync(join(home, '.ssh/known_hosts'), '')
+  const refused = await run(flags('--user', 'root', '--sudo', 'no'))
+  expect(refused.code, refused.stderr).toBe(3)
+  expect(existsSync(join(folder, 'inventory.ts'))).toBe(false)
+  const accepted = await run(flags('--user', 'root', '--sudo', 'no', '--accept-new-host-keys'))
+  expect(accepted.code, accepted.stderr).toBe(0)
+  expect(readFileSync(join(home, '.ssh/known_hosts'), 'utf8')).toContain(labHost('node1').address)
+})

@@ -2,14 +2,13 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { NodeOptions } from '../../../src/inventory/define.ts'
 import { readCertificate } from '../../../src/pki/certificate.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { expectDone, eventText } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const
 const at = (host: NodeName): string => labHost(host).address
 
-describe.runIf(isIncluded('adopted settings'))('a new cluster', () => {
+describe('a new cluster', () => {
   test(
     'keeps other listeners and allowed names through the commands that change it',
     { timeout: 350_000 },

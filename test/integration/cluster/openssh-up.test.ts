@@ -2,11 +2,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { newSite } from '../support/site.ts'
 import { expectDone, summaryOf } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
-test.runIf(isIncluded('OpenSSH')).each(['deploy', 'ops'] as const)(
+test.each(['deploy', 'ops'] as const)(
   'up with the installed ssh as %s forms a cluster in which the built-in SSH client finds nothing to change',
   async (user) => {
     await labReset(hosts)

@@ -6,28 +6,24 @@ import { footprints } from '../support/footprint.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('outdated inventories')
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   site = await newCluster(hosts)
   const { node1, node2 } = site.inventory.nodes
   if (node1 !== undefined && node2 !== undefined) site.edit({ nodes: { node1, node2 } })
 })
 
 afterAll(async () => {
-  if (!included) return
   site.remove()
   await labReset(hosts)
 })
 
 const entry = `node3: { address: '${labHost('node3').address}' }`
 
-test.runIf(included).each([
+test.each([
   ['stop', /2 voters|3 voters, quorum 2/, '--allow-downtime'],
   ['down', /node3 .* would keep running without quorum/, '--without node3'],
 ])('%s --yes is refused if the inventory lacks a member', { timeout: 60_000 }, async (name, fate, flag) => {
@@ -41,7 +37,7 @@ test.runIf(included).each([
   await expectHealthy('node1')
 })
 
-test.runIf(included)('down --without ends the cluster and leaves that host alone', { timeout: 90_000 }, async () => {
+test('down --without ends the cluster and leaves that host alone', { timeout: 90_000 }, async () => {
   await expectDone(site.run(['down', '--yes', '--without', 'node3']))
   const states = await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl is-active etcd || :')))
   expect(states.map((state) => state.trim())).toEqual(['inactive', 'inactive', 'active'])

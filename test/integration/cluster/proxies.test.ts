@@ -4,12 +4,11 @@ import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { expectDone } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 
-describe.runIf(isIncluded('proxies'))('hosts with a proxy for all services', () => {
+describe('hosts with a proxy for all services', () => {
   beforeAll(async () => {
     site = await newCluster(hosts)
   })

@@ -9,9 +9,7 @@ import { footprints } from '../support/footprint.ts'
 import { installChrony } from '../support/install-chrony.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
-const included = isIncluded('custom playbooks')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const chrony = fileURLToPath(new URL('../../../docs/examples/chrony.ts', import.meta.url))
 const dropIn = '/etc/chrony/conf.d/etcd-deploy.conf'
@@ -29,46 +27,41 @@ function run(playbook: string, ...options: string[]): Promise<Run> {
   return runEtcdDeploy(args, { timeoutMs: 150_000, env: site.env })
 }
 
-test.runIf(included)(
-  'a playbook works before there is a cluster: it changes and restarts only chrony, and reports the host without it',
-  async () => {
-    await installChrony('node1')
-    await installChrony('node2')
-    const before = await footprints(hosts)
-    const started = () => hostOutput('node1', 'systemctl show chrony -p ExecMainStartTimestampMonotonic')
-    const was = await started()
-    const planned = await run(chrony, '--dry-run')
-    expect(planned.code, planned.stdout + planned.stderr).toBe(0)
-    expect(planned.stdout).toContain(`"what":"write ${dropIn}"`)
-    expect(await started()).toBe(was)
+test('a playbook works before there is a cluster: it changes and restarts only chrony, and reports the host without it', async () => {
+  await installChrony('node1')
+  await installChrony('node2')
+  const before = await footprints(hosts)
+  const started = () => hostOutput('node1', 'systemctl show chrony -p ExecMainStartTimestampMonotonic')
+  const was = await started()
+  const planned = await run(chrony, '--dry-run')
+  expect(planned.code, planned.stdout + planned.stderr).toBe(0)
+  expect(planned.stdout).toContain(`"what":"write ${dropIn}"`)
+  expect(await started()).toBe(was)
 
-    const first = await run(chrony)
-    expect(first.code, first.stdout + first.stderr).toBe(0)
-    expect(summaryOf(first).changed.toSorted()).toEqual(['node1', 'node2'])
-    expect(eventsOf(first, 'warning').map(({ host, message }) => `${host}: ${message}`)).toEqual([
-      'node3: chrony is not installed',
-    ])
-    expect(await hostOutput('node2', `stat -c '%a %U:%G' ${dropIn}; cat ${dropIn}`)).toMatch(
-      /^644 root:root\nserver 0\.pool\.ntp\.org iburst\n/,
-    )
-    expect(await started()).not.toBe(was)
-    expect(await footprints(hosts)).toEqual(before)
+  const first = await run(chrony)
+  expect(first.code, first.stdout + first.stderr).toBe(0)
+  expect(summaryOf(first).changed.toSorted()).toEqual(['node1', 'node2'])
+  expect(eventsOf(first, 'warning').map(({ host, message }) => `${host}: ${message}`)).toEqual([
+    'node3: chrony is not installed',
+  ])
+  expect(await hostOutput('node2', `stat -c '%a %U:%G' ${dropIn}; cat ${dropIn}`)).toMatch(
+    /^644 root:root\nserver 0\.pool\.ntp\.org iburst\n/,
+  )
+  expect(await started()).not.toBe(was)
+  expect(await footprints(hosts)).toEqual(before)
 
-    const again = await run(chrony)
-    expect(again.code, again.stdout).toBe(0)
-    expect(summaryOf(again).changed).toEqual([])
-    await hostOutput('node2', `echo '# by hand' >>${dropIn}`)
-    expect(summaryOf(await run(chrony)).changed).toEqual(['node2'])
-  },
-)
+  const again = await run(chrony)
+  expect(again.code, again.stdout).toBe(0)
+  expect(summaryOf(again).changed).toEqual([])
+  await hostOutput('node2', `echo '# by hand' >>${dropIn}`)
+  expect(summaryOf(await run(chrony)).changed).toEqual(['node2'])
+})
 
-test.runIf(included)(
-  'a custom step between the built-in ones stops one member at a time, and never without quorum',
-  async () => {
-    const file = join(site.folder, 'mine.ts')
-    writeFileSync(
-      file,
-      `import { answerOf, configuration, definePlaybook, reachedHosts, stage, start, withAnswer, type Step, type Wanted, type Seen } from 'etcd-deploy'
+test('a custom step between the built-in ones stops one member at a time, and never without quorum', async () => {
+  const file = join(site.folder, 'mine.ts')
+  writeFileSync(
+    file,
+    `import { answerOf, configuration, definePlaybook, reachedHosts, stage, start, withAnswer, type Step, type Wanted, type Seen } from 'etcd-deploy'
 const mark: Step<Wanted, Seen> = {
   name: 'mark',
   look: { name: 'mark', script: { text: 'cat /etc/marked 2>/dev/null || :' } },
@@ -81,19 +74,18 @@ const mark: Step<Wanted, Seen> = {
 }
 export default definePlaybook({ name: 'mark', stages: [stage('marked', [configuration, start, mark])] })
 `,
-    )
-    await expectDone(site.run('up'))
-    const marked = await run(file)
-    expect(marked.code, marked.stdout + marked.stderr).toBe(0)
-    expect(stoppedMembers(marked).toSorted()).toEqual(hosts)
-    for (const host of hosts) expect(await hostOutput(host, 'cat /etc/marked')).toBe("it's $(so)")
-    await expectHealthy('node1')
+  )
+  await expectDone(site.run('up'))
+  const marked = await run(file)
+  expect(marked.code, marked.stdout + marked.stderr).toBe(0)
+  expect(stoppedMembers(marked).toSorted()).toEqual(hosts)
+  for (const host of hosts) expect(await hostOutput(host, 'cat /etc/marked')).toBe("it's $(so)")
+  await expectHealthy('node1')
 
-    await hostOutput('node1', 'systemctl stop etcd.service')
-    await hostOutput('node3', 'rm /etc/marked')
-    const refused = await run(file, '--on', 'node3')
-    expect(refused.code, refused.stdout).toBe(3)
-    expect(problemText(refused)).toMatch(/quorum/)
-    expect(await hostOutput('node3', 'ls /etc/marked 2>/dev/null || echo not')).toBe('not\n')
-  },
-)
+  await hostOutput('node1', 'systemctl stop etcd.service')
+  await hostOutput('node3', 'rm /etc/marked')
+  const refused = await run(file, '--on', 'node3')
+  expect(refused.code, refused.stdout).toBe(3)
+  expect(problemText(refused)).toMatch(/quorum/)
+  expect(await hostOutput('node3', 'ls /etc/marked 2>/dev/null || echo not')).toBe('not\n')
+})

@@ -5,17 +5,11 @@ import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const turns = {
-  dropIns: isIncluded('systemd drop-ins'),
-  peers: isIncluded('one-way peer connections'),
-  packages: isIncluded('purged packages'),
-}
 let site: Site
 
-describe.runIf(turns.dropIns || turns.peers || turns.packages)('hosts with configuration from other sources', () => {
+describe('hosts with configuration from other sources', () => {
   beforeAll(async () => {
     await labReset(hosts)
     site = await newSite({ nodes: hosts })
@@ -25,7 +19,7 @@ describe.runIf(turns.dropIns || turns.peers || turns.packages)('hosts with confi
 
   afterAll(() => site.remove())
 
-  test.runIf(turns.dropIns)('no command restarts a member with a forgotten recovery drop-in', async () => {
+  test('no command restarts a member with a forgotten recovery drop-in', async () => {
     const folder = '/etc/systemd/system/etcd.service.d'
     await hostOutput(
       'node3',
@@ -45,7 +39,7 @@ describe.runIf(turns.dropIns || turns.peers || turns.packages)('hosts with confi
     expect((await hostOutput('node3', 'etcdctl member list')).trim().split('\n')).toHaveLength(3)
   })
 
-  test.runIf(turns.packages)('a removed package can be purged without the data', async () => {
+  test('a removed package can be purged without the data', async () => {
     await hostOutput(
       'node2',
       `mkdir -p /tmp/p/DEBIAN; cd /tmp
@@ -61,23 +55,20 @@ describe.runIf(turns.dropIns || turns.peers || turns.packages)('hosts with confi
     await expectHealthy('node2')
   })
 
-  test.runIf(turns.peers)(
-    'a restart fails if the member cannot connect to its peers, and the next restart begins with that member',
-    async () => {
-      const { address } = labHost('node1')
-      const [network, second] = [address.replace(/\d+$/, '0'), address.replace(/(\d+)$/, '1$1')]
-      await hostOutput(
-        'node1',
-        `ip addr add ${second}/24 dev eth0; ip route replace ${network}/24 dev eth0 src ${second}`,
-      )
-      const first = await site.run(['restart', '--on', 'node1', '--yes'])
-      expect(first.code, first.stdout).toBe(1)
-      expect(problemText(first)).toContain(
-        `cannot connect to node2, node3: it connects from ${second}, which is not in its certificate`,
-      )
-      // Otherwise each attempt would disconnect one more member.
-      expect(summaryOf(await site.run(['restart', '--yes'])).restarted).toEqual(['node1'])
-      await expectHealthy('node1')
-    },
-  )
+  test('a restart fails if the member cannot connect to its peers, and the next restart begins with that member', async () => {
+    const { address } = labHost('node1')
+    const [network, second] = [address.replace(/\d+$/, '0'), address.replace(/(\d+)$/, '1$1')]
+    await hostOutput(
+      'node1',
+      `ip addr add ${second}/24 dev eth0; ip route replace ${network}/24 dev eth0 src ${second}`,
+    )
+    const first = await site.run(['restart', '--on', 'node1', '--yes'])
+    expect(first.code, first.stdout).toBe(1)
+    expect(problemText(first)).toContain(
+      `cannot connect to node2, node3: it connects from ${second}, which is not in its certificate`,
+    )
+    // Otherwise each attempt would disconnect one more member.
+    expect(summaryOf(await site.run(['restart', '--yes'])).restarted).toEqual(['node1'])
+    await expectHealthy('node1')
+  })
 })

@@ -5,20 +5,16 @@ import { footprints } from '../support/footprint.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('stop and start')
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   site = await newCluster(hosts)
   await hostOutput('node1', 'etcdctl put kept yes')
 })
 
 afterAll(async () => {
-  if (!included) return
   site.remove()
   await labReset(hosts)
 })
@@ -36,7 +32,7 @@ function states(): Promise<string[]> {
 const resting = 'inactive enabled'
 const running = 'active enabled with a process'
 
-test.runIf(included)('stop is refused without a terminal, as the question needs an answer', async () => {
+test('stop is refused without a terminal, as the question needs an answer', async () => {
   const before = await footprints(hosts)
   const run = await site.run('stop', { input: 'y\n' })
   expect(run.code, run.stdout).toBe(3)
@@ -45,7 +41,7 @@ test.runIf(included)('stop is refused without a terminal, as the question needs 
   expect(await footprints(hosts)).toEqual(before)
 })
 
-test.runIf(included)('stop and start can be repeated, and the data is still there', { timeout: 180_000 }, async () => {
+test('stop and start can be repeated, and the data is still there', { timeout: 180_000 }, async () => {
   const stop = await site.run(['stop', '--yes'])
   expect(stop.code, stop.stdout + stop.stderr).toBe(0)
   expect(await states()).toEqual([resting, resting, resting])
@@ -79,7 +75,7 @@ test.runIf(included)('stop and start can be repeated, and the data is still ther
   expect(notesOf(twice)).toMatch(/already healthy/)
 })
 
-test.runIf(included)(
+test(
   'one of three members can be stopped, and a second one is refused with the arithmetic',
   { timeout: 120_000 },
   async () => {
@@ -104,7 +100,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'start refuses a member without data, starts the others with --on, and member replace rebuilds it',
   { timeout: 180_000 },
   async () => {
@@ -124,7 +120,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)('up starts stopped members', { timeout: 120_000 }, async () => {
+test('up starts stopped members', { timeout: 120_000 }, async () => {
   await expectDone(site.run(['stop', '--yes']))
   const up = await site.run('up')
   expect(up.code, up.stdout).toBe(0)

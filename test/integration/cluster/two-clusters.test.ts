@@ -4,9 +4,7 @@ import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
-const included = isIncluded('two clusters')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const paths = { bin: '/opt/etcd-events/bin', config: '/etc/etcd-events', data: '/var/lib/etcd-events' }
 let main: Site
@@ -53,7 +51,7 @@ function ownOnAll(which: 'main' | 'events'): Promise<string[]> {
   return Promise.all(hosts.map((host) => own(host, which)))
 }
 
-test.runIf(included).each<[string, Partial<Inventory>, RegExp]>([
+test.each<[string, Partial<Inventory>, RegExp]>([
   ['binaries', { paths: { ...paths, bin: '/opt/etcd/bin' } }, /\/opt\/etcd\/bin holds the binaries of cluster test/],
   ['settings', { paths: { ...paths, config: '/etc/etcd' } }, /\/etc\/etcd holds the settings of cluster test/],
   [
@@ -81,44 +79,38 @@ test.runIf(included).each<[string, Partial<Inventory>, RegExp]>([
   }
 })
 
-test.runIf(included)(
-  'a second cluster forms on the same hosts with its own data, and the first one is not touched',
-  async () => {
-    const before = await ownOnAll('main')
-    await expectDone(events.run('up'))
-    await hostOutput('node2', 'etcdctl-etcd-events put who events')
-    expect(await hostOutput('node3', 'etcdctl get who --print-value-only')).toBe('main\n')
-    expect(await hostOutput('node3', 'etcdctl-etcd-events get who --print-value-only')).toBe('events\n')
-    expect(await ownOnAll('main')).toEqual(before)
-    for (const site of [main, events]) {
-      const again = await site.run('up')
-      expect(again.code, again.stdout).toBe(0)
-      expect(summaryOf(again).changed).toEqual([])
-      await expectDone(site.run('status'))
-    }
-  },
-)
+test('a second cluster forms on the same hosts with its own data, and the first one is not touched', async () => {
+  const before = await ownOnAll('main')
+  await expectDone(events.run('up'))
+  await hostOutput('node2', 'etcdctl-etcd-events put who events')
+  expect(await hostOutput('node3', 'etcdctl get who --print-value-only')).toBe('main\n')
+  expect(await hostOutput('node3', 'etcdctl-etcd-events get who --print-value-only')).toBe('events\n')
+  expect(await ownOnAll('main')).toEqual(before)
+  for (const site of [main, events]) {
+    const again = await site.run('up')
+    expect(again.code, again.stdout).toBe(0)
+    expect(summaryOf(again).changed).toEqual([])
+    await expectDone(site.run('status'))
+  }
+})
 
-test.runIf(included)('both clusters can restart at the same time', async () => {
+test('both clusters can restart at the same time', async () => {
   await Promise.all([expectDone(main.run('restart')), expectDone(events.run('restart'))])
   for (const wrapper of ['etcdctl', 'etcdctl-etcd-events'])
     await hostOutput('node1', `${wrapper} endpoint health --cluster`)
 })
 
-test.runIf(included)(
-  'down of the first cluster does not touch the second, and the first can be created again',
-  async () => {
-    const before = await ownOnAll('events')
-    await expectDone(main.run(['down', '--yes']))
-    expect(await ownOnAll('events')).toEqual(before)
-    expect(await hostOutput('node1', 'etcdctl-etcd-events get who --print-value-only')).toBe('events\n')
-    expect((await onHost('node1', 'ls -d /opt/etcd /etc/etcd /usr/local/bin/etcdctl')).stdout).toBe('')
-    await expectDone(main.run('up'))
-    await hostOutput('node1', 'etcdctl endpoint health --cluster')
-  },
-)
+test('down of the first cluster does not touch the second, and the first can be created again', async () => {
+  const before = await ownOnAll('events')
+  await expectDone(main.run(['down', '--yes']))
+  expect(await ownOnAll('events')).toEqual(before)
+  expect(await hostOutput('node1', 'etcdctl-etcd-events get who --print-value-only')).toBe('events\n')
+  expect((await onHost('node1', 'ls -d /opt/etcd /etc/etcd /usr/local/bin/etcdctl')).stdout).toBe('')
+  await expectDone(main.run('up'))
+  await hostOutput('node1', 'etcdctl endpoint health --cluster')
+})
 
-test.runIf(included)('down of the second cluster does not touch the first', async () => {
+test('down of the second cluster does not touch the first', async () => {
   const before = await ownOnAll('main')
   await expectDone(events.run(['down', '--yes']))
   expect(await ownOnAll('main')).toEqual(before)

@@ -3,12 +3,11 @@ import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 
-describe.runIf(isIncluded('unit changes'))('a newer etcd-deploy with a changed unit', () => {
+describe('a newer etcd-deploy with a changed unit', () => {
   beforeAll(async () => {
     site = await newCluster(hosts)
     // The first release installed another unit, and did not record which version wrote the files.

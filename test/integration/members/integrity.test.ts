@@ -8,10 +8,10 @@ import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { clientsOf, leadership } from '../support/cluster.ts'
 import { damage, expectRepaired, rightValue, untilCorrupt, writeRightValue } from '../support/damage.ts'
-import { includedKinds, isIncluded } from '../support/is-included.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, notesOf, problemText } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const long = { timeout: 600_000 }
@@ -39,44 +39,37 @@ async function compactAll(): Promise<void> {
   await hostOutput('node1', `etcdctl compact --physical ${revision}`)
 }
 
-const versions = ['3.4.23', '3.5.30', '3.6.16', '3.7.3']
-const isTried = includedKinds('damaged member', versions)
+for (const version of cases(['3.6.16'], ['3.4.23', '3.5.30', '3.7.3']))
+  test(`${version}: a damaged member is named and replaced, and the alarm ends`, long, async () => {
+    // The periodic check misses the damage after a compaction of all revisions, which the other check needs.
+    const compacts = atLeast(version, '3.6')
+    const settings = compacts
+      ? ({ 'feature-gates': { CompactHashCheck: true }, 'compact-hash-check-time': '2s' } as const)
+      : ({ 'experimental-corrupt-check-time': '2s' } as const)
+    site = await newCluster(hosts, { version, settings })
+    await writeRightValue()
+    await damage('node1')
+    if (compacts) await compactAll()
+    await untilCorrupt()
+    const integrity = { verdict: 'differs', differing: ['node1'], next: ['etcd-deploy member replace node1'] }
+    expect(await deepStatus()).toMatchObject({ exitCode: 1, integrity })
+    await expectRefused('member replace node2', 'etcd-deploy member replace node1')
 
-for (const version of versions)
-  test.runIf(isTried(version))(
-    `${version}: a damaged member is named and replaced, and the alarm ends`,
-    long,
-    async () => {
-      // The periodic check misses the damage after a compaction of all revisions, which the other check needs.
-      const compacts = atLeast(version, '3.6')
-      const settings = compacts
-        ? ({ 'feature-gates': { CompactHashCheck: true }, 'compact-hash-check-time': '2s' } as const)
-        : ({ 'experimental-corrupt-check-time': '2s' } as const)
-      site = await newCluster(hosts, { version, settings })
-      await writeRightValue()
-      await damage('node1')
-      if (compacts) await compactAll()
-      await untilCorrupt()
-      const integrity = { verdict: 'differs', differing: ['node1'], next: ['etcd-deploy member replace node1'] }
-      expect(await deepStatus()).toMatchObject({ exitCode: 1, integrity })
-      await expectRefused('member replace node2', 'etcd-deploy member replace node1')
+    const { leader } = await leadership('node2')
+    const run = await site.run('member replace node1', { timeoutMs: 300_000 })
+    expect(run.code, eventText(run)).toBe(0)
+    const hashing = run.events.flatMap((event) => ('id' in event && event.id.startsWith('hash ') ? [event.id] : []))
+    const order = [...hosts.filter((host) => host !== leader), leader]
+    expect(hashing.slice(0, 6), 'begin and end of each').toEqual(
+      order.flatMap((host) => [`hash ${host}`, `hash ${host}`]),
+    )
+    const [, snapshot = ''] = /snapshot saved: (\S+)/.exec(notesOf(run)) ?? []
+    expect(readFileSync(snapshot).includes(rightValue)).toBe(true)
+    await expectRepaired(hosts)
+    expect(await deepStatus()).toMatchObject({ alarms: [], operation: null, integrity: { verdict: 'equal' } })
+  })
 
-      const { leader } = await leadership('node2')
-      const run = await site.run('member replace node1', { timeoutMs: 300_000 })
-      expect(run.code, eventText(run)).toBe(0)
-      const hashing = run.events.flatMap((event) => ('id' in event && event.id.startsWith('hash ') ? [event.id] : []))
-      const order = [...hosts.filter((host) => host !== leader), leader]
-      expect(hashing.slice(0, 6), 'begin and end of each').toEqual(
-        order.flatMap((host) => [`hash ${host}`, `hash ${host}`]),
-      )
-      const [, snapshot = ''] = /snapshot saved: (\S+)/.exec(notesOf(run)) ?? []
-      expect(readFileSync(snapshot).includes(rightValue)).toBe(true)
-      await expectRepaired(hosts)
-      expect(await deepStatus()).toMatchObject({ alarms: [], operation: null, integrity: { verdict: 'equal' } })
-    },
-  )
-
-test.runIf(isIncluded('damaged majority'))('without a majority, the user chooses the data', long, async () => {
+test('without a majority, the user chooses the data', long, async () => {
   site = await newCluster(hosts, { version: '3.5.16' })
   await writeRightValue()
   await compactAll()
@@ -94,23 +87,19 @@ test.runIf(isIncluded('damaged majority'))('without a majority, the user chooses
   await expectRepaired(hosts)
 })
 
-test.runIf(isIncluded('damage at the start'))(
-  'with the settings of init, a damaged member does not start',
-  long,
-  async () => {
-    site = await newCluster(hosts, { settings: initialSettings('3.6.16') })
-    const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await clientsOf(site)) })
-    const whileWriting = await deepStatus()
-    await recorder.stop()
-    expect(whileWriting.integrity).toMatchObject({ verdict: 'equal' })
-    await writeRightValue()
-    await damage('node3', { starts: false })
-    await vi.waitFor(async () => {
-      const { members, integrity } = await deepStatus()
-      expect(members.find(({ name }) => name === 'node3')?.trouble).toContain('its data differs')
-      expect(integrity).toMatchObject({ verdict: 'incomplete' })
-    }, patience)
-    await expectDone(site.run('member replace node3'))
-    await expectRepaired(hosts)
-  },
-)
+test('with the settings of init, a damaged member does not start', long, async () => {
+  site = await newCluster(hosts, { settings: initialSettings('3.6.16') })
+  const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await clientsOf(site)) })
+  const whileWriting = await deepStatus()
+  await recorder.stop()
+  expect(whileWriting.integrity).toMatchObject({ verdict: 'equal' })
+  await writeRightValue()
+  await damage('node3', { starts: false })
+  await vi.waitFor(async () => {
+    const { members, integrity } = await deepStatus()
+    expect(members.find(({ name }) => name === 'node3')?.trouble).toContain('its data differs')
+    expect(integrity).toMatchObject({ verdict: 'incomplete' })
+  }, patience)
+  await expectDone(site.run('member replace node3'))
+  await expectRepaired(hosts)
+})

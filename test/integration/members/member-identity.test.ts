@@ -1,16 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Run } from '../../instruments/run-cli.ts'
-import { seededRandom, testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, labHost, labReset, labUp, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
+import { cases } from '../support/tier.ts'
 
-const versions = wantedReleases.map((each): string => each.version)
-const [drawn = ''] = versions.slice(Math.floor(seededRandom(testSeed())() * versions.length))
+const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.16')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 
@@ -31,7 +29,7 @@ function expectRefused(run: Run, ...words: string[]): void {
   for (const word of words) expect(problemText(run)).toContain(word)
 }
 
-describe.runIf(isIncluded('member identity'))('the inventory gives node1 the address of node3', () => {
+describe('the inventory gives node1 the address of node3', () => {
   beforeAll(async () => {
     site = await newCluster(hosts)
     site.edit({ nodes: addresses({ node1: 'node3', node2: 'node2' }) })
@@ -78,11 +76,9 @@ describe.runIf(isIncluded('member identity'))('the inventory gives node1 the add
   })
 })
 
-describe
-  .runIf(isIncluded('member identity by version'))
-  .each((process.env['FULL'] === '1' ? versions : [drawn]).map((version) => ({ version })))(
+describe.each(cases(['3.6.16'], otherVersions).map((version) => ({ version })))(
   'etcd $version lists a dead member beside its replacement of the same name',
-  ({ version } = { version: drawn }) => {
+  ({ version }) => {
     const four: NodeName[] = [...hosts, 'node4']
 
     beforeAll(async () => {

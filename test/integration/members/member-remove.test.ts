@@ -21,26 +21,22 @@ import { clientsAt, expectHealthy, leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, notesOf, summaryOf, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('member removed')
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   site = await newCluster(hosts)
   await hostOutput('node1', 'for i in $(seq 200); do etcdctl put kept/$i $i >/dev/null; done')
 })
 
 afterAll(async () => {
-  if (!included) return
   site.remove()
   await labReset(hosts)
 })
 
-test.runIf(included)(
+test(
   'the leader of three members is removed under load without data loss, its host stays clean after a boot, and it can join again',
   { timeout: 300_000 },
   async () => {
@@ -76,7 +72,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'a member with a dead host is removed, and its cleanup is reported until it is done once the host is back',
   { timeout: 300_000 },
   async () => {
@@ -108,7 +104,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'members that are missing in the inventory are removed by name, or by ID if they never started',
   { timeout: 300_000 },
   async () => {
@@ -136,7 +132,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'if the record of an unfinished add is lost, up names the command that resumes it, before and after the first start',
   { timeout: 300_000 },
   async () => {
@@ -163,24 +159,21 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
-  'a removal that would lose the quorum is refused with the arithmetic, and nothing is changed',
-  async () => {
-    await hostOutput('node2', 'systemctl stop etcd')
-    const before = readFileSync(site.file, 'utf8')
-    const run = await site.run(['member remove', 'node1', '--yes'])
-    expect(run.code, eventText(run)).toBe(3)
-    expect(problemText(run)).toMatch(/the others must have 2 healthy, 1 are \(not healthy: node2\)/)
-    expect(problemText(run)).toMatch(/etcd-deploy member remove node2/)
-    expect(eventsOf(run, 'change-begin')).toEqual([])
-    expect(readFileSync(site.file, 'utf8')).toBe(before)
-    expect(existsSync(recordOf(site))).toBe(false)
-    await hostOutput('node2', 'systemctl start etcd')
-    await untilHealthy(() => expectHealthy('node1').then(() => true))
-  },
-)
+test('a removal that would lose the quorum is refused with the arithmetic, and nothing is changed', async () => {
+  await hostOutput('node2', 'systemctl stop etcd')
+  const before = readFileSync(site.file, 'utf8')
+  const run = await site.run(['member remove', 'node1', '--yes'])
+  expect(run.code, eventText(run)).toBe(3)
+  expect(problemText(run)).toMatch(/the others must have 2 healthy, 1 are \(not healthy: node2\)/)
+  expect(problemText(run)).toMatch(/etcd-deploy member remove node2/)
+  expect(eventsOf(run, 'change-begin')).toEqual([])
+  expect(readFileSync(site.file, 'utf8')).toBe(before)
+  expect(existsSync(recordOf(site))).toBe(false)
+  await hostOutput('node2', 'systemctl start etcd')
+  await untilHealthy(() => expectHealthy('node1').then(() => true))
+})
 
-test.runIf(included)(
+test(
   'a member whose host dies during a paused CA rotation is removed, another one joins, and the rotation completes',
   { timeout: 600_000 },
   async () => {
@@ -218,22 +211,18 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
-  'the last member cannot be removed, and the refusal names down',
-  { timeout: 300_000 },
-  async () => {
-    for (const name of ['node3', 'node2']) {
-      const run = await site.run(['member remove', name, '--yes', '--no-snapshot'])
-      expect(run.code, eventText(run)).toBe(0)
-      takeOut(name)
-    }
-    await expectIntact(['node1'])
-    const run = await site.run(['member remove', 'node1', '--yes'])
-    expect(run.code, eventText(run)).toBe(3)
-    expect(problemText(run)).toMatch(/it is the only voter[^]*etcd-deploy down/)
-    await expectIntact(['node1'])
-  },
-)
+test('the last member cannot be removed, and the refusal names down', { timeout: 300_000 }, async () => {
+  for (const name of ['node3', 'node2']) {
+    const run = await site.run(['member remove', name, '--yes', '--no-snapshot'])
+    expect(run.code, eventText(run)).toBe(0)
+    takeOut(name)
+  }
+  await expectIntact(['node1'])
+  const run = await site.run(['member remove', 'node1', '--yes'])
+  expect(run.code, eventText(run)).toBe(3)
+  expect(problemText(run)).toMatch(/it is the only voter[^]*etcd-deploy down/)
+  await expectIntact(['node1'])
+})
 
 function recordOf({ folder }: Site): string {
   return join(folder, '.etcd-deploy', 'test.operation.json')

@@ -20,27 +20,23 @@ import { newCluster } from '../support/new-cluster.ts'
 import { message } from '../support/message.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('members with faults')
 const add = ['member add', 'node3', '--yes']
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   await labReset(hosts)
   site = await newCluster(['node1', 'node2'])
 })
 
 afterAll(async () => {
-  if (!included) return
   site.remove()
   await labReset(hosts)
 })
 
-test.runIf(included)(
+test(
   'no member is added if its host lacks the address, because a single member would lose its quorum',
   { timeout: 300_000 },
   async () => {
@@ -58,7 +54,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'if the host loses power during member add, the other members stay healthy and the same command finishes',
   { timeout: 600_000 },
   async () => {
@@ -74,7 +70,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'if a new member loses its peers, it gets no vote before it has all data, and the same command finishes',
   { timeout: 600_000 },
   async () => {
@@ -96,7 +92,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'a member without data does not start as a new one when its host boots, and member replace restores it',
   { timeout: 600_000 },
   async () => {
@@ -117,7 +113,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'if two of three hosts lost their data, no command forms a second cluster, with or without pki/',
   { timeout: 600_000 },
   async () => {

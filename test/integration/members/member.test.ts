@@ -5,14 +5,11 @@ import { hostOutput, killHost, labHost, labReset, labUp, spareAddress, type Node
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3', 'node4']
-const included = isIncluded('members')
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   await labUp({ hosts: 4 })
   await labReset(hosts)
   site = await newSite({ nodes: ['node1'] })
@@ -21,12 +18,11 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  if (!included) return
   site.remove()
   await labReset(hosts)
 })
 
-test.runIf(included)(
+test(
   'one member becomes three under load; before that up names the commands and changes nothing',
   { timeout: 300_000 },
   async () => {
@@ -45,7 +41,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   'up reports a member whose disk was wiped and names member replace, which rebuilds it',
   { timeout: 300_000 },
   async () => {
@@ -64,23 +60,19 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
-  'member replace renames the data of a member whose host is alive',
-  { timeout: 300_000 },
-  async () => {
-    const refused = await site.run(['member replace', 'node3'])
-    expect(refused.code, refused.stdout).toBe(3)
-    const recorder = await startRecorder(await clientsAt(site, { node3: undefined }))
-    const run = await site.run(['member replace', 'node3', '--yes'])
-    const report = await recorder.stop()
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expectUnharmed(report)
-    expect(await hostOutput('node3', 'ls /var/lib/etcd')).toMatch(/^member\.\d{4}-/m)
-    await expectIntact(3)
-  },
-)
+test('member replace renames the data of a member whose host is alive', { timeout: 300_000 }, async () => {
+  const refused = await site.run(['member replace', 'node3'])
+  expect(refused.code, refused.stdout).toBe(3)
+  const recorder = await startRecorder(await clientsAt(site, { node3: undefined }))
+  const run = await site.run(['member replace', 'node3', '--yes'])
+  const report = await recorder.stop()
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expectUnharmed(report)
+  expect(await hostOutput('node3', 'ls /var/lib/etcd')).toMatch(/^member\.\d{4}-/m)
+  await expectIntact(3)
+})
 
-test.runIf(included)(
+test(
   'member replace --with moves a member from a dead host to another one, and edits the inventory',
   { timeout: 300_000 },
   async () => {
@@ -93,7 +85,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)('with one of three members down, member add is refused with the arithmetic', async () => {
+test('with one of three members down, member add is refused with the arithmetic', async () => {
   await hostOutput('node2', 'systemctl stop etcd')
   site.edit({
     nodes: {

@@ -7,7 +7,6 @@ import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { eventsOf, expectDone, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 
@@ -122,7 +121,7 @@ function onCluster(keys: Partial<Inventory>): void {
 
 const pki = { passphrase: { env: 'TEST_PASSPHRASE' } }
 
-describe.runIf(isIncluded('checks come first'))('no host changes without TLS', () => {
+describe('no host changes without TLS', () => {
   onCluster({ tls: { mode: 'off', pki } })
   expectNoChanges([
     [
@@ -140,7 +139,7 @@ describe.runIf(isIncluded('checks come first'))('no host changes without TLS', (
   ])
 })
 
-describe.runIf(isIncluded('checks come first'))('no host changes with TLS', { timeout: 120_000 }, () => {
+describe('no host changes with TLS', { timeout: 120_000 }, () => {
   onCluster({ tls: { pki, certificates: 'shared' }, nodes: nodesOf('node1', 'node2') })
   const otherSettings = () => ({
     tls: { ...site.inventory.tls, sans: ['a.test'] },

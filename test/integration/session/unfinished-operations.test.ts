@@ -9,18 +9,15 @@ import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { expectDone, notesOf, eventText, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('unfinished operations')
 let site: Site
 
 beforeAll(async () => {
-  if (included) site = await newCluster(hosts)
+  site = await newCluster(hosts)
 })
 
 afterAll(async () => {
-  if (!included) return
   site.remove()
   await labReset(hosts)
 })
@@ -31,7 +28,7 @@ afterAll(async () => {
  */
 const [asLocked, asRecorded] = [1, 2]
 
-test.runIf(included).each([
+test.each([
   ['member remove', ['node3'], asRecorded],
   ['member replace', ['node3'], asRecorded],
   ['change-ip', ['node3', '--client-port', '2479'], asLocked],
@@ -55,7 +52,7 @@ test.runIf(included).each([
   expect(await memberIds()).toBe(members)
 })
 
-test.runIf(included)(
+test(
   'an unfinished removal that would hit another member is refused after the inventory is corrected, and can be cancelled',
   { timeout: 120_000 },
   async () => {
@@ -94,7 +91,7 @@ test.runIf(included)(
   },
 )
 
-test.runIf(included)(
+test(
   '--abort cannot keep a member that has already been removed, and the same command finishes',
   { timeout: 120_000 },
   async () => {

@@ -16,7 +16,7 @@ const { address, container } = labHost('node4')
 const version = '1.34.3'
 
 // A build with Go takes many minutes, so the program comes from conda-forge. endpoints.test.ts tests the flags without it.
-test.runIf(process.env['FULL'] === '1' && spawnSync('micromamba', ['--version']).status === 0)(
+test.runIf(spawnSync('micromamba', ['--version']).status === 0)(
   'kube-apiserver stores objects with the printed flags, after a renewal without a restart, and after a new CA',
   { timeout: 1_200_000 },
   async () => {

@@ -2,26 +2,22 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Recorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { seededRandom, testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, killHost, labHost, labReset, labUp, nodes, onHost, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
-const full = process.env['FULL'] === '1'
 const versions = wantedReleases.map((each): string => each.version)
-const [drawn = ''] = versions.slice(Math.floor(seededRandom(testSeed())() * versions.length))
-const megabytes = full ? 200 : 20
+const megabytes = 200
 const hosts = nodes.slice(0, 5)
 
 beforeAll(() => labUp({ hosts: 5 }))
 
-describe.runIf(isIncluded('members by version')).each((full ? versions : [drawn]).map((version) => ({ version })))(
+describe.each(versions.map((version) => ({ version })))(
   `etcd $version, mutual TLS, ${megabytes} MB of data`,
-  ({ version } = { version: drawn }) => {
+  ({ version }) => {
     let site: Site
     let recorder: Recorder
 

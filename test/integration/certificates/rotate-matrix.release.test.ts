@@ -2,26 +2,17 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { openPki } from '../../../src/pki/open.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { seededRandom, testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, labReset, labUp, nodes } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite } from '../support/site.ts'
 import { summaryOf, stoppedMembers, eventText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
-const full = process.env['FULL'] === '1'
-const seed = testSeed()
 const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.16', '3.7.3']
-const all = versions.flatMap((version) => [3, 5].map((members) => [version, members] as const))
-// The other tests of rotations use the newest release.
-const seeded = all.filter(([version, members]) => members === 3 && version !== '3.6.16')
-const cells = full ? all : seeded.slice(Math.floor(seededRandom(seed)() * seeded.length)).slice(0, 1)
+const cells = versions.flatMap((version) => [3, 5].map((members) => [version, members] as const))
 const { skipped } = await prepareReleases()
 const gaps: string[] = []
-
-console.log(`${cells.length} of ${all.length} cells: ${cells.map((cell) => cell.join('×')).join(', ')}; SEED=${seed}`)
 
 beforeAll(async () => {
   await labUp({ hosts: Math.max(...cells.map(([, members]) => members)) })
@@ -32,7 +23,7 @@ afterAll(() => console.log(gaps.join('\n')))
 describe.each(cells)('etcd %s, %i members', (version, members) => {
   const missing = skipped.find((each) => each.version === version)
 
-  test.runIf(isIncluded('rotations by version'))(
+  test(
     'rotates the certificates, then the CA with both pauses, without a failed request or lost data',
     { timeout: 400_000 },
     async (context) => {
