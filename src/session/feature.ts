@@ -1,12 +1,11 @@
 import type { Command } from 'commander'
 
-import type { ExitCode } from '../base/errors.ts'
 import type { RecordedOperation } from './operation/recorded.ts'
 
 /** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
 export interface Feature {
   /** Each function declares commands. Their actions pass the exit code to `end`. */
-  commands: readonly ((root: Command, end: (code: ExitCode) => void) => void)[]
+  commands: readonly ((root: Command, end: (code: number) => void) => void)[]
   /** The operations that the commands record, by the name in their records. */
   operations?: Readonly<Record<string, OperationKind>>
 }

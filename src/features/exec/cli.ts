@@ -1,13 +1,12 @@
 import { Option, type Command } from 'commander'
 
-import type { ExitCode } from '../../base/errors.ts'
 import { allowDowntime, withHostOptions, withFile } from '../../session/command-options.ts'
 import type { ExecOptions } from './command.ts'
 import type { RollingOptions } from './rolling.ts'
 import type { LogsOptions } from './logs/command.ts'
 
 /** `exec` and `logs` print the output of all hosts, line by line. */
-export function addExec(root: Command, end: (code: ExitCode) => void): void {
+export function addExec(root: Command, end: (code: number) => void): void {
   withHostOptions(root.command('exec'), [
     'exec -- uptime',
     'exec --on node1,node2 --sudo -- systemctl status etcd',

@@ -1,10 +1,9 @@
 import { Option, type Command } from 'commander'
 
 import type { SpaceOptions } from './command.ts'
-import type { ExitCode } from '../../base/errors.ts'
 import { allowingDowntime, withFile, withHostOptions } from '../../session/command-options.ts'
 
-export function addSpace(root: Command, end: (code: ExitCode) => void): void {
+export function addSpace(root: Command, end: (code: number) => void): void {
   allowingDowntime(withHostOptions(root.command('space'), ['space', 'space inventory.ts --keys', 'space --reclaim']))
     .description('show the size and growth of the databases, or free space after "database space exceeded"')
     .argument('[inventory]', 'inventory file')

@@ -1,10 +1,9 @@
 import { Option, type Command } from 'commander'
 
-import type { ExitCode } from '../../base/errors.ts'
 import { withHostOptions, withFile } from '../../session/command-options.ts'
 import type { WatchOptions } from './watch.ts'
 
-export function addStatus(root: Command, end: (code: ExitCode) => void): void {
+export function addStatus(root: Command, end: (code: number) => void): void {
   withHostOptions(root.command('status'), [
     'status',
     'status inventory.ts --json',
