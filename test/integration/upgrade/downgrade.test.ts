@@ -1,13 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { initialSettings } from '../../../src/features/cluster/init/settings.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { changeRelease, statusOn, versionOn } from '../support/releases.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const long = { timeout: 900_000 }
@@ -18,14 +19,11 @@ let site: Site
 beforeAll(async () => {
   server = await startReleaseServer()
 })
-afterEach(async () => {
-  site.remove()
-  await labReset(hosts)
-})
+afterEach(() => site.remove())
 afterAll(() => server.close())
 
-async function begunWith(version: string): Promise<void> {
-  site = await newCluster(hosts, { version, settings: initialSettings(version), binaries: { mirror: server.mirror } })
+async function begunWith(version: string, nodes = hosts): Promise<void> {
+  site = await newCluster(nodes, { version, settings: initialSettings(version), binaries: { mirror: server.mirror } })
 }
 
 async function refusalOf(...args: string[]): Promise<string> {
@@ -59,9 +57,9 @@ test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async ()
     expect(await site.run(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('fixed in 3.5.33') })
 })
 
-const lower = { '3.6.16': '3.5.30', '3.7.3': '3.6.16' }
+const cancelled = cases([{ from: '3.6.16', to: '3.5.30' }], [{ from: '3.7.3', to: '3.6.16' }])
 
-for (const [from, to] of Object.entries(lower))
+for (const { from, to } of cancelled)
   test(`a downgrade from ${from} that fails at the last member is cancelled`, long, async () => {
     await begunWith(from)
     const leader = (await leadership('node1')).leader as NodeName
@@ -87,9 +85,9 @@ for (const [from, to] of Object.entries(lower))
   })
 
 test('the refusal of 3.4 names a snapshot that restores it', long, async () => {
-  await begunWith('3.4.23')
+  await begunWith('3.4.23', ['node1'])
   await hostOutput('node1', 'etcdctl put written before')
-  const upgraded = await site.run(['upgrade', '3.5.16', '--yes'])
+  const upgraded = await site.run(['upgrade', '3.5.16', '--yes', '--allow-downtime'])
   const [, file = 'no snapshot'] = /snapshot saved: (\S+)/.exec(notesOf(upgraded)) ?? []
   await hostOutput('node1', 'etcdctl put written after')
   const refusal = await refusalOf('3.4.23')
@@ -97,6 +95,6 @@ test('the refusal of 3.4 names a snapshot that restores it', long, async () => {
   expect(refusal).toContain(`etcd-deploy snapshot restore --replace ${file}`)
   site.edit({ version: '3.4.23' })
   await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
-  expect(await versionOn('node2')).toBe('3.4.23')
-  expect(await hostOutput('node2', 'etcdctl get written --print-value-only')).toBe('before\n')
+  expect(await versionOn('node1')).toBe('3.4.23')
+  expect(await hostOutput('node1', 'etcdctl get written --print-value-only')).toBe('before\n')
 })

@@ -1,51 +1,45 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { readFileSync } from 'node:fs'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { initialSettings } from '../../../src/features/cluster/init/settings.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { leadership } from '../support/cluster.ts'
+import { newCluster } from '../support/new-cluster.ts'
 import { changeRelease, versionOn } from '../support/releases.ts'
-import { newSite, type Site } from '../support/site.ts'
-import { expectDone, notesOf, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
+import { expectDone, notesOf, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let server: ReleaseServer
 let site: Site
 
 beforeAll(async () => {
+  await oneRelease('3.5.35')
   server = await startReleaseServer()
-})
+  site = await newCluster(hosts, { version: '3.4.23', binaries: { mirror: server.mirror } })
+}, 600_000)
 
 afterAll(async () => {
   site.remove()
   await server.close()
 })
 
-async function begunWith(version: string): Promise<void> {
-  await labReset(hosts)
-  site = await newSite({ nodes: hosts, version, binaries: { mirror: server.mirror } })
-  await expectDone(site.run('up'))
-}
+describe('a serving cluster goes from 3.4 to 3.7', { timeout: 400_000 }, () => {
+  test('the upgrade from 3.4 to 3.5 is refused while auth is on, and works without it', async () => {
+    await hostOutput(
+      'node1',
+      'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable',
+    )
+    const run = await site.run(['upgrade', '3.5.16', '--yes'])
+    expect(run.code, run.stdout).toBe(3)
+    expect(problemText(run)).toContain('etcdctl auth disable')
+    expect(readFileSync(site.file, 'utf8')).toContain('3.4.23')
+    await hostOutput('node1', 'etcdctl auth disable')
+    await expectUpgraded('3.5.16')
+  })
 
-async function expectUpgraded(release: string): Promise<void> {
-  const { leader } = await leadership('node1')
-  // A member restarts twice if the upgrade must force a snapshot of its log, but not if it has saved one by itself meanwhile.
-  const firstStops = [...new Set(stoppedMembers(await changeRelease(site, release)))]
-  expect(firstStops[2]).toBe(leader)
-}
-
-test('within a minor version members are upgraded one at a time, the leader last, without losing data', async () => {
-  await begunWith('3.5.16')
-  await expectUpgraded('3.5.30')
-  const again = await site.run(['upgrade', '3.5.30'])
-  expect(again.code, again.stdout).toBe(0)
-  expect(notesOf(again)).toContain('every member runs etcd 3.5.30')
-})
-
-describe('upgrades with faults, and between minor versions', () => {
   test('a member that does not start is rolled back to its previous binaries, and the upgrade can be cancelled', async () => {
-    await begunWith('3.5.16')
     site.edit({ version: '3.5.30', settings: { 'log-outputs': '/nonexistent/etcd.log' } })
     const failed = await site.run(['upgrade', '--yes'])
     expect(failed.code, failed.stdout).toBe(1)
@@ -66,30 +60,24 @@ describe('upgrades with faults, and between minor versions', () => {
     expect(problemText(run)).toContain('first upgrade to 3.5.32 or newer: etcd-deploy upgrade 3.5.32')
   })
 
-  test(
-    'the upgrade from 3.4 to 3.5 is refused while auth is on, and works without it',
-    { timeout: 300_000 },
-    async () => {
-      await begunWith('3.4.23')
-      await hostOutput(
-        'node1',
-        'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable',
-      )
-      const run = await site.run(['upgrade', '3.5.16', '--yes'])
-      expect(run.code, run.stdout).toBe(3)
-      expect(problemText(run)).toContain('etcdctl auth disable')
-      expect(readFileSync(site.file, 'utf8')).toContain('3.4.23')
-      await hostOutput('node1', 'etcdctl auth disable')
-      await expectUpgraded('3.5.16')
-    },
-  )
-
-  test('upgrades from 3.5 to 3.6 and then at once to 3.7 work', { timeout: 600_000 }, async () => {
-    await oneRelease('3.5.35')
+  test('within a minor version members are upgraded one at a time, the leader last, and only once', async () => {
     site.edit({ settings: initialSettings('3.5.35') })
     await expectUpgraded('3.5.35')
+    const again = await site.run(['upgrade', '3.5.35'])
+    expect(again.code, again.stdout).toBe(0)
+    expect(notesOf(again)).toContain('every member runs etcd 3.5.35')
+  })
+
+  test('upgrades from 3.5 to 3.6 and then at once to 3.7 work', async () => {
     await expectUpgraded('3.6.16')
     await expectUpgraded('3.7.3')
     expect(readFileSync(site.file, 'utf8')).toMatch(/feature-gates.*CompactHashCheck.*InitialCorruptCheck/)
   })
 })
+
+async function expectUpgraded(release: string): Promise<void> {
+  const { leader } = await leadership('node1')
+  // A member restarts twice if the upgrade must force a snapshot of its log, but not if it has saved one by itself meanwhile.
+  const firstStops = [...new Set(stoppedMembers(await changeRelease(site, release, { writers: 2, rate: 0.1 })))]
+  expect(firstStops[2]).toBe(leader)
+}

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -40,7 +40,7 @@ describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () =>
   }, 300_000)
   afterAll(async () => {
     site.remove()
-    await Promise.all([server.close(), labReset(hosts)])
+    await server.close()
   })
 
   test('up, status and snapshots warn about them, also while the member is stopped', async () => {
