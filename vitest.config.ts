@@ -10,7 +10,12 @@ export default defineConfig({
       {
         resolve: { alias },
         // Long enough for a machine that has other work: what is slow there is no failure.
-        test: { name: 'unit', include: ['test/unit/**/*.test.ts'], setupFiles, testTimeout: 30_000 },
+        test: {
+          name: 'unit',
+          setupFiles: [...setupFiles, 'test/seed-properties.ts'],
+          include: ['test/unit/**/*.test.ts'],
+          testTimeout: 30_000,
+        },
       },
       {
         resolve: { alias },

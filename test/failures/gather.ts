@@ -23,7 +23,7 @@ export async function gatherReport(part: Part): Promise<string> {
       file: part.file.name,
       name: isFile ? '' : (part.fullTestName ?? part.name),
       isTest: part.type === 'test',
-      env: { LAB: process.env['LAB'], FULL: process.env['FULL'], SEED: usedSeed()?.toString() },
+      env: { LAB: process.env['LAB'], RELEASE: process.env['RELEASE'], SEED: usedSeed()?.toString() },
     }),
     secrets: existsSync(stateFiles.opsPassword) ? [readFileSync(stateFiles.opsPassword, 'utf8').trim()] : [],
   })

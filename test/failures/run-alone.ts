@@ -7,7 +7,7 @@ export interface Which {
   name: string
   isTest: boolean
   /** These variables determine which tests and hosts are chosen. */
-  env: Record<'LAB' | 'FULL' | 'SEED', string | undefined>
+  env: Record<'LAB' | 'RELEASE' | 'SEED', string | undefined>
 }
 
 /** The command line that runs one test or suite. */

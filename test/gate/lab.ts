@@ -1,11 +1,16 @@
 import { connect } from 'node:net'
+import { join } from 'node:path'
 import { engineNeeds } from '../lab/engine.ts'
+import { labNumber } from '../lab/hosts.ts'
 import { labHost, labUp, nodes } from '../lab/lab.ts'
-import { LabError } from '../lab/process.ts'
+import { LabError, mustRun } from '../lab/process.ts'
 import { prepareReleases, type Releases } from '../lab/releases/prepare.ts'
-import { defaultSuite } from '../lab/suites.ts'
+import { defaultSuite, type Suite } from '../lab/suites.ts'
 
-/** Starts all hosts of the lab and prepares the etcd releases, or returns why this machine cannot run them. */
+/** Tests wait much, so two labs run side by side, unless LAB names one. More would make a small machine miss deadlines. */
+export const labs = process.env['LAB'] ? [labNumber] : [1, 2]
+
+/** Starts all hosts of the labs and prepares the etcd releases, or returns why this machine cannot run them. */
 export async function bringUpLab(say: (line: string) => void): Promise<Releases | { why: string }> {
   const why = await missing(say)
   if (why !== undefined) return { why }
@@ -13,7 +18,18 @@ export async function bringUpLab(say: (line: string) => void): Promise<Releases 
   const [releases] = await Promise.all([prepareReleases(say), labUp({ hosts: nodes.length, suite: defaultSuite, say })])
   if (!(await answers(labHost('node1').address)))
     return { why: "this machine has no route to the containers' addresses" }
+  await startLabs(defaultSuite)
   return releases
+}
+
+/** Gives all labs hosts of this release of Debian. One lab follows the other, as the first builds the base image. */
+export async function startLabs(suite: Suite): Promise<void> {
+  for (const lab of labs) await labCommand(lab, ['up', '--hosts', String(nodes.length), '--suite', suite])
+}
+
+/** A process belongs to one lab, so commands for the others run in a process of their own. */
+export async function labCommand(lab: number, args: readonly string[]): Promise<void> {
+  await mustRun(process.execPath, [join(import.meta.dirname, '../lab/main.ts'), ...args], { env: { LAB: String(lab) } })
 }
 
 async function missing(say: (line: string) => void): Promise<string | undefined> {

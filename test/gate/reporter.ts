@@ -7,10 +7,10 @@ export interface FileResult extends Counts {
   file: string
   /** With the hooks, which reset hosts and form clusters. */
   seconds: number
-  skippedTests: { name: string; reason: string }[]
+  tests: { name: string; seconds: number; whySkipped?: string }[]
 }
 
-/** Reports the counts of Vitest for each file, and why tests were skipped, which its JSON reporter omits. */
+/** Reports the counts of Vitest for each file, and for each test its time and why it was skipped, which its JSON reporter omits. */
 export default class CountsReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], strayErrors: readonly unknown[]): void {
     const results = [...modules.map(resultOf), ...(strayErrors.length > 0 ? [strayFailures(strayErrors.length)] : [])]
@@ -19,7 +19,7 @@ export default class CountsReporter implements Reporter {
 }
 
 export function strayFailures(failed: number): FileResult {
-  return { file: '', seconds: 0, passed: 0, failed, skipped: 0, skippedTests: [] }
+  return { file: '', seconds: 0, passed: 0, failed, skipped: 0, tests: [] }
 }
 
 function resultOf(module: TestModule): FileResult {
@@ -34,9 +34,11 @@ function resultOf(module: TestModule): FileResult {
     passed: inState('passed').length,
     failed: inState('failed').length + besideTests,
     skipped: skipped.length,
-    skippedTests: skipped.map((test) => {
+    tests: tests.map((test) => {
       const result = test.result()
-      return { name: test.fullName, reason: (result.state === 'skipped' && result.note) || 'no reason given' }
+      const note = (result.state === 'skipped' && result.note) || 'no reason given'
+      const seconds = (test.diagnostic()?.duration ?? 0) / 1000
+      return { name: test.fullName, seconds, ...(skipped.includes(test) && { whySkipped: note }) }
     }),
   }
 }

@@ -5,22 +5,25 @@ import { join } from 'node:path'
 import { strayFailures, type FileResult } from './reporter.ts'
 import { total } from './stage.ts'
 
-const root = join(import.meta.dirname, '../..')
+export interface VitestOptions {
+  files?: readonly string[]
+  env?: Record<string, string>
+  /** Gets the output, which is shown otherwise. */
+  print?: (text: string) => void
+  /** Ends the run, with all its processes. */
+  signal?: AbortSignal
+}
 
-/** Runs one project of vitest.config.ts and shows its output. */
-export async function runProject(
-  project: string,
-  env: Record<string, string>,
-  files: readonly string[] = [],
-): Promise<FileResult[]> {
+/** Runs one project of vitest.config.ts. */
+export async function runProject(project: string, options: VitestOptions = {}): Promise<FileResult[]> {
   const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-counts-'))
   const countsFile = join(folder, 'counts.json')
   try {
     const reporters = ['--reporter=default', `--reporter=${join(import.meta.dirname, 'reporter.ts')}`]
     const plain = process.stdout.isTTY ? [] : ['--no-color']
     // Tests mostly wait, but by default Vitest would leave one processor idle.
-    const args = ['run', '--project', project, '--maxWorkers=100%', ...reporters, ...plain, ...files]
-    const code = await shown('vitest', args, { ...env, COUNTS_FILE: countsFile })
+    const args = ['run', '--project', project, '--maxWorkers=100%', ...reporters, ...plain, ...(options.files ?? [])]
+    const code = await vitest(args, { ...options, env: { ...options.env, COUNTS_FILE: countsFile } })
     return agreed(code, read(countsFile))
   } finally {
     rmSync(folder, { recursive: true, force: true })
@@ -41,15 +44,30 @@ function read(file: string): FileResult[] | undefined {
   }
 }
 
-function shown(program: string, args: string[], env: Record<string, string>): Promise<number | null> {
+function vitest(args: string[], { env, print, signal }: VitestOptions): Promise<number | null> {
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args, {
-      cwd: root,
+    const output = print === undefined ? 'inherit' : 'pipe'
+    const child = spawn('vitest', args, {
+      cwd: join(import.meta.dirname, '../..'),
       env: { ...process.env, ...env },
-      stdio: ['ignore', 'inherit', 'inherit'],
+      stdio: ['ignore', output, output],
       shell: process.platform === 'win32',
+      // A process group of its own, so that the programs that the tests have started end with it.
+      detached: signal !== undefined,
     })
+    const end = (): void => void (child.pid && process.kill(-child.pid, 'SIGKILL'))
+    signal?.addEventListener('abort', end)
+    for (const stream of [child.stdout, child.stderr])
+      stream?.setEncoding('utf8').on('data', (text: string) => print?.(text))
     child.on('error', reject)
-    child.on('close', resolve)
+    child.on('exit', (code) => {
+      signal?.removeEventListener('abort', end)
+      // A process that a test has left may keep the pipes open.
+      const late = setTimeout(() => resolve(code), 1000)
+      child.on('close', () => {
+        clearTimeout(late)
+        resolve(code)
+      })
+    })
   })
 }

@@ -15,7 +15,7 @@ test('the page has exactly the faults of the list, in the same order', () => {
 
 test('every fault has a test', () => {
   const folder = join(root, 'test/integration')
-  const tests = readdirSync(folder).filter((name) => name.endsWith('.test.ts'))
+  const tests = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.test.ts'))
   const texts = tests.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n')
   expect(names.filter((name) => !texts.includes(`'${name}'`))).toEqual([])
 })

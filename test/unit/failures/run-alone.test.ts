@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { runAlone } from '../../failures/run-alone.ts'
 
 const file = 'test/integration/cluster/up.test.ts'
-const env = { LAB: undefined, FULL: undefined, SEED: undefined }
+const env = { LAB: undefined, RELEASE: undefined, SEED: undefined }
 
 test('names are quoted for the shell and match as regular expressions', () => {
   const name = "it doesn't start (3.5)"
@@ -12,7 +12,7 @@ test('names are quoted for the shell and match as regular expressions', () => {
 })
 
 test('a whole file needs no name, and variables come first', () => {
-  expect(runAlone({ file, name: '', isTest: false, env: { LAB: '2', FULL: '', SEED: '7' } })).toBe(
+  expect(runAlone({ file, name: '', isTest: false, env: { LAB: '2', RELEASE: '', SEED: '7' } })).toBe(
     `LAB=2 SEED=7 npx vitest run --project integration ${file}`,
   )
 })

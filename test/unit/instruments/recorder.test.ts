@@ -26,7 +26,7 @@ async function record(
 ): Promise<Report> {
   const { endpoints, seen, close } = await fakeEtcd(faults)
   try {
-    const recorder = await startRecorder({ endpoints, seed: 1, timeouts: { hashMs: 300 }, ...options })
+    const recorder = await startRecorder({ endpoints, seed: 1, rate: 1, timeouts: { hashMs: 300 }, ...options })
     await during(seen)
     return await recorder.stop()
   } finally {

@@ -8,8 +8,7 @@ import { formed, mixtures, ofSize, seenIn, type Mixture } from './quorum-states.
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
 import { wanted } from '../desired/samples.ts'
 
-/** `npm test` tries a third of the states, and different ones in each run. */
-const runs = (all: number): number => (process.env['FULL'] === '1' ? all : Math.ceil(all / 3))
+
 
 describe('from any state of 1 to 9 members, every wave that is not refused keeps a majority', () => {
   test.each(Object.entries(cases))('%s', (_, caseOf) => {
@@ -17,7 +16,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
       fc.property(mixtures, (mixture) => {
         expect(walk(caseOf(mixture))).toBeUndefined()
       }),
-      { numRuns: runs(120) },
+      { numRuns: 120 },
     )
   })
 
@@ -31,7 +30,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
         const found = caseOf(mixture)
         if (found !== 'refused') expect(walk(found)).toBeUndefined()
       }),
-      { numRuns: runs(300) },
+      { numRuns: 300 },
     )
   })
 
@@ -42,7 +41,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
         if (found === 'refused' || voting(found.from).size === 1) return
         expect(walk(found)).toBeUndefined()
       }),
-      { numRuns: runs(300) },
+      { numRuns: 300 },
     )
   })
 
@@ -53,7 +52,7 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
         fc.property(mixtures, (mixture) => {
           expect(walk(caseOf(mixture), true)).toBeUndefined()
         }),
-        { numRuns: runs(40) },
+        { numRuns: 40 },
       )
     },
   )

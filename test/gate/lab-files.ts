@@ -1,0 +1,64 @@
+import { labCommand, labs } from './lab.ts'
+import type { FileResult } from './reporter.ts'
+import { runFiles, type Outcome } from './schedule.ts'
+import { countsText, total } from './stage.ts'
+import { runProject } from './vitest.ts'
+
+export interface LabRun {
+  env?: Record<string, string>
+  /** At this time the running files are ended. */
+  untilMs?: number | undefined
+  onPassed?(file: string): void
+}
+
+/** A failure just before the end of the time must not decide the run without its repetition. */
+const repetitionMs = 4 * 60_000
+
+/** Runs files of integration tests on the labs. Prints a line for each, and the whole output of those that fail. */
+export async function runLabFiles(files: readonly string[], { env, untilMs, onPassed }: LabRun = {}): Promise<Outcome> {
+  const interrupted = new AbortController()
+  const interrupt = (): void => {
+    interrupted.abort()
+    process.exit(130)
+  }
+  const endAfter = (extraMs: number): AbortSignal =>
+    untilMs === undefined ? interrupted.signal : AbortSignal.any([interrupted.signal, timeoutAt(untilMs + extraMs)])
+  const [timeIsUp, lastChance] = [endAfter(0), endAfter(repetitionMs)]
+
+  const run = async (file: string, lab: number, isRepetition: boolean): Promise<FileResult | undefined> => {
+    const signal = isRepetition ? lastChance : timeIsUp
+    if (isRepetition) {
+      console.log(`${file} runs again, alone and on new hosts`)
+      await labCommand(lab, ['reset']).catch((error: Error) => console.log(error.message))
+    }
+    if (signal.aborted) return undefined
+    const begun = performance.now()
+    let output = ''
+    const parts = await runProject('integration', {
+      files: [file],
+      env: { ...env, LAB: String(lab) },
+      print: (text) => (output += text),
+      signal,
+    })
+    if (signal.aborted) return undefined
+    const seconds = (performance.now() - begun) / 1000
+    const result = { file, seconds, ...total(parts), tests: parts.flatMap(({ tests }) => tests) }
+    if (result.failed > 0) console.log(output)
+    else onPassed?.(file)
+    console.log(`${result.failed > 0 ? '✗' : '✓'} ${seconds.toFixed(0).padStart(4)} s  ${file}: ${countsText(result)}`)
+    return result
+  }
+
+  process.on('SIGINT', interrupt).on('SIGTERM', interrupt)
+  try {
+    return await runFiles(files, { labs, run, timeIsUp })
+  } finally {
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
+  }
+}
+
+function timeoutAt(timeMs: number): AbortSignal {
+  const controller = new AbortController()
+  setTimeout(() => controller.abort(), Math.max(0, timeMs - Date.now())).unref()
+  return controller.signal
+}
