@@ -8,8 +8,6 @@ import { formed, mixtures, ofSize, seenIn, type Mixture } from './quorum-states.
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
 import { wanted } from '../desired/samples.ts'
 
-
-
 describe('from any state of 1 to 9 members, every wave that is not refused keeps a majority', () => {
   test.each(Object.entries(cases))('%s', (_, caseOf) => {
     fc.assert(

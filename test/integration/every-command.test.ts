@@ -1,0 +1,230 @@
+import { copyFileSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { program } from '../../src/cli/program.ts'
+import { callable, wholeName } from '../../src/cli/unknown-command.ts'
+import { runEtcdDeploy, type RunOptions } from '../instruments/run-cli.ts'
+import { otherAddress, setAddresses } from '../lab/addresses.ts'
+import { hostOutput, labHost, labReset, onHost, stateFiles, type NodeName } from '../lab/lab.ts'
+import { mustRun } from '../lab/process.ts'
+import { importNextCa } from './support/import-next-ca.ts'
+import { hideHosts, nodesInFile, untilLeaderless } from './support/lost-hosts.ts'
+import { versionOn } from './support/releases.ts'
+import { differing, servedSerials } from './support/served-certificates.ts'
+import { newSite, tarballOf, type Site } from './support/site.ts'
+import { storeOf } from './support/store.ts'
+
+// The life of one cluster, in which each command is used once. The directories beside this file test each of them in depth.
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const used = new Set<string>()
+let site: Site
+let hasFailed = false
+
+beforeAll(async () => {
+  await labReset(hosts)
+  site = await newSite({ nodes: hosts, tls: { mode: 'off' }, backup: { every: '6h' } })
+})
+afterAll(() => site.remove())
+beforeEach(({ skip, onTestFailed }) => {
+  skip(hasFailed, 'an earlier test of this cluster has failed')
+  onTestFailed(() => void (hasFailed = true))
+})
+
+test('init writes an inventory for the hosts', async () => {
+  const home = join(site.folder, 'home')
+  mkdirSync(join(home, '.ssh'), { recursive: true })
+  copyFileSync(stateFiles.knownHosts, join(home, '.ssh/known_hosts'))
+  const nodes = hosts.map((name) => `${name}=${labHost(name).address}`).join(' ')
+  const args = ['--cluster', 'test', '--etcd', '3.6.16', '--nodes', nodes, '--user', 'deploy', '--key', stateFiles.key]
+  await run('init', args, { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined } })
+  expect(await run('inventory', [], { cwd: home })).toContain(labHost('node3').address)
+  expect(await run('completion', ['bash'])).toContain('etcd-deploy')
+})
+
+test('up forms the cluster that plan has shown, and tls enable secures it', async () => {
+  await run('plan', ['--detailed-exitcode'], { codes: [4] })
+  await run('up')
+  await hostOutput('node1', 'etcdctl put kept yes')
+  await run('tls enable', ['--yes', '--no-pause', '--no-snapshot'])
+  site.edit({ tls: { mode: 'mutual' } })
+  expect(await run('endpoints')).toContain(`https://${labHost('node1').address}:2379`)
+  await run('plan', ['--detailed-exitcode'])
+})
+
+test('commands that look at the cluster name every member', async () => {
+  await run('backup now')
+  const outputs = {
+    status: await run('status'),
+    'member list': await run('member list'),
+    space: await run('space'),
+    // The verdict depends on the machine.
+    check: await run('check', [], { codes: [0, 4] }),
+    logs: await run('logs'),
+    exec: await run('exec', ['--', 'hostname']),
+    'certs list': await run('certs list'),
+    'backup list': await run('backup list'),
+  }
+  for (const [command, output] of Object.entries(outputs))
+    for (const host of hosts) expect(output, command).toContain(host)
+  await run('monitoring', ['--out', 'monitoring'])
+  expect(globSync('monitoring/*', { cwd: site.folder })).not.toEqual([])
+})
+
+test('certificates are issued, exported, revoked and renewed', async () => {
+  await run('certs issue', ['app', '--out', 'issued'])
+  await run('certs export', ['app', '--out', 'exported'])
+  const [issued, exported] = ['issued', 'exported'].map((to) => readFileSync(join(site.folder, to, 'app.crt'), 'utf8'))
+  expect(exported).toBe(issued)
+  await run('certs revoke', ['app', '--yes'])
+  expect((await storeOf(site)).leaf('app', 'client')).toBeUndefined()
+  const before = await servedSerials(hosts)
+  await run('rotate-certs')
+  expect(differing(before, await servedSerials(hosts))).toHaveLength(2 * hosts.length)
+})
+
+test('members restart, stop and start, and a playbook runs', async () => {
+  const before = await processes()
+  await run('restart')
+  for (const [index, pid] of (await processes()).entries()) expect(['', before[index]]).not.toContain(pid)
+  await run('stop', ['--yes'])
+  expect(await processes()).toEqual(['', '', ''])
+  await run('start')
+  writeFileSync(join(site.folder, 'mark.ts'), markingPlaybook)
+  await run('run', ['./mark.ts'])
+  await hostOutput('node3', 'test -e /run/marked')
+  await expectData()
+})
+
+test('a member is replaced, removed and added', async () => {
+  const before = await memberList()
+  await run('member replace', ['node3', '--yes', '--no-snapshot'])
+  expect(await memberList()).not.toEqual(before)
+  await run('member remove', ['node3', '--yes', '--no-snapshot'])
+  expect(await memberList()).toHaveLength(2)
+  site.edit({})
+  await run('member add', ['node3', '--yes'])
+  await expectData()
+})
+
+test('deleted data comes back from a snapshot', async () => {
+  const [name = ''] = /\d{4}[\dTZ-]+-node1/.exec(await run('backup list')) ?? []
+  await run('backup fetch', [name, 'fetched.db'])
+  await run('snapshot status', ['fetched.db'])
+  await run('snapshot save', ['saved.db'])
+  await run('snapshot test', ['saved.db'])
+  await hostOutput('node1', 'etcdctl del kept')
+  await run('snapshot restore', ['--replace', 'saved.db', '--yes', '--no-snapshot'])
+  await expectData()
+})
+
+test('the cluster gets the next release, and a member another address', async () => {
+  site.edit({ binaries: { file: await tarballOf('3.7.3') } })
+  await run('upgrade', ['3.7.3', '--yes', '--no-snapshot'])
+  for (const host of hosts) expect(await versionOn(host)).toBe('3.7.3')
+  await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
+  await run('change-ip', ['node2', otherAddress('node2'), '--yes', '--no-snapshot'])
+  expect((await memberList()).join()).toContain(`https://${otherAddress('node2')}:2380`)
+  await expectData()
+})
+
+test('one survivor is recovered', async () => {
+  const lost: NodeName[] = ['node2', 'node3']
+  await hideHosts(lost)
+  await Promise.all(lost.map((host) => hostOutput(host, 'pkill -KILL -x etcd; systemctl stop etcd')))
+  await untilLeaderless('node1')
+  await run('recover', ['--gone', lost.join(','), '--yes'])
+  expect(nodesInFile(site)).toEqual(['node1'])
+  await expectData(['node1'])
+})
+
+test('a CA is imported, and down ends the cluster and keeps its data', async () => {
+  await importNextCa(site)
+  used.add('certs import-ca')
+  await run('down', ['--yes'])
+  expect((await onHost('node1', 'pgrep -x etcd')).stdout).toBe('')
+  expect(await hostOutput('node1', 'ls -d /var/lib/etcd/member*')).toMatch(/^(\S+\/member\.\d{4}-\S+\n)+$/)
+})
+
+test('adopt takes over an etcd that was set up by hand', async () => {
+  await labReset(hosts)
+  rmSync(site.pki, { recursive: true })
+  await startByHand('node1', await tarballOf('3.6.16'))
+  const [home, { address }] = [join(site.folder, 'home'), labHost('node1')]
+  const options = { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined } }
+  rmSync(join(home, 'inventory.ts'))
+  const login = ['--user', 'deploy', '--key', stateFiles.key, '--sudo']
+  await run('adopt', [address, ...login, '--binaries', await tarballOf('3.6.16'), '--yes'], options)
+  expect(existsSync(join(home, 'inventory.ts'))).toBe(true)
+  await run('adopt', ['--convert', '--yes', '--allow-downtime', '--no-snapshot'], options)
+  await run('plan', ['--detailed-exitcode'], options)
+  await expectData(['node1'])
+})
+
+test('no command was left out', () => {
+  const commands = callable(program('0.0.0', () => {})).map((each) => wholeName(each).replace('etcd-deploy ', ''))
+  expect(commands.filter((command) => !used.has(command))).toEqual([])
+})
+
+/** Runs a command as a person does, in the directory of the inventory. Returns stdout. */
+async function run(
+  command: string,
+  args: readonly string[] = [],
+  { codes = [0], env, ...options }: Partial<RunOptions> & { codes?: number[] } = {},
+): Promise<string> {
+  used.add(command)
+  const { code, stdout, stderr } = await runEtcdDeploy([...command.split(' '), ...args], {
+    cwd: site.folder,
+    timeoutMs: 150_000,
+    env: { ...site.env, ...env },
+    ...options,
+  })
+  expect(codes, `${command}:\n${stdout}${stderr}`).toContain(code)
+  return stdout
+}
+
+async function expectData(on: readonly NodeName[] = hosts): Promise<void> {
+  for (const host of on) expect(await hostOutput(host, 'etcdctl get kept --print-value-only'), host).toBe('yes\n')
+}
+
+function processes(): Promise<string[]> {
+  return Promise.all(hosts.map(async (host) => (await onHost(host, 'pgrep -x etcd')).stdout))
+}
+
+async function memberList(): Promise<string[]> {
+  return (await hostOutput('node1', 'etcdctl member list')).trim().split('\n')
+}
+
+async function startByHand(host: NodeName, tarball: string): Promise<void> {
+  const { address, container } = labHost(host)
+  await mustRun('docker', ['cp', tarball, `${container}:/root/etcd.tar.gz`])
+  const unit = `[Service]
+Type=notify
+ExecStart=/usr/bin/etcd --name ${host} --data-dir /var/lib/etcd --listen-client-urls http://0.0.0.0:2379 \\
+  --advertise-client-urls http://${address}:2379 --listen-peer-urls http://${address}:2380 \\
+  --initial-advertise-peer-urls http://${address}:2380 --initial-cluster ${host}=http://${address}:2380
+[Install]
+WantedBy=multi-user.target
+`
+  const script = `set -e
+tar -xzf /root/etcd.tar.gz -C /usr/bin --strip-components=1 --wildcards '*/etcd' '*/etcdctl'
+cat >/etc/systemd/system/by-hand.service
+systemctl enable --now by-hand
+etcdctl put kept yes`
+  await hostOutput(host, script, unit)
+}
+
+const markingPlaybook = `import { answerOf, definePlaybook, reachedHosts, stage, withAnswer } from 'etcd-deploy'
+
+const probe = { name: 'mark', script: { text: '[ ! -e /run/marked ] || echo marked' } }
+const change = (host) => ({
+  host,
+  what: 'mark the host',
+  why: 'it has no mark',
+  script: { text: 'touch /run/marked' },
+  timeoutMs: 30_000,
+  predict: (before) => withAnswer(before, host, 'mark', 'marked\\n'),
+})
+const next = (_, observed) => reachedHosts(observed).flatMap(([host, on]) => (answerOf(on, 'mark')?.stdout ? [] : [change(host)]))
+
+export default definePlaybook({ name: 'mark', about: 'hosts', stages: [stage('mark', [{ name: 'mark', probe, next }])] })
+`
