@@ -12,7 +12,7 @@ export default defineConfig({
         // Long enough for a machine that has other work: what is slow there is no failure.
         test: {
           name: 'unit',
-          setupFiles: [...setupFiles, 'test/seed-properties.ts'],
+          setupFiles: [setupFiles, 'test/seed-properties.ts'],
           include: ['test/unit/**/*.test.ts'],
           testTimeout: 30_000,
         },
