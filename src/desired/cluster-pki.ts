@@ -4,11 +4,9 @@ import { DeployError } from '../base/errors.ts'
 import { areAllHealthy } from '../observe/all-healthy.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'
-import type { Passphrase } from '../pki/ca-key.ts'
 import { crlTimes } from '../pki/crl-times.ts'
 import type { IssueTimes } from '../pki/leaf.ts'
 import { namesHost } from '../pki/names-host.ts'
-import { createPki, openPki } from '../pki/open.ts'
 import { reissueReasons } from '../pki/reissue.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { library } from '../pki/x509.ts'
@@ -22,12 +20,12 @@ import { asksFor, type Renewal } from './renewal.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from './revoked-clients.ts'
 import type { Formation, Remembered } from './formation.ts'
+import type { StoredState } from '../state/state.ts'
 
 export interface PkiOptions {
   cluster: Cluster
   emit: Emit
-  /** For an encrypted CA key. */
-  passphrase?: Passphrase | undefined
+  state: StoredState
   renewal?: Renewal
   rotation?: CaRotation
   /** Replaces revoked certificates of members, with which they could not connect to the others after a restart. */
@@ -52,7 +50,7 @@ export class ClusterPki {
   }
 
   async open(): Promise<PkiStore | undefined> {
-    this.#store ??= openPki(this.#cluster.pki.dir, this.#cluster.name, this.#options.passphrase)
+    this.#store ??= this.#options.state.openPkiToSign()
     const store = await this.#store
     // Load the library early, while the hosts are being read, if there will be new certificates.
     const { renewal } = this.#options
@@ -183,8 +181,7 @@ export class ClusterPki {
   }
 
   async #create({ notBefore }: IssueTimes): Promise<PkiStore> {
-    const { pki, name, tls } = this.#cluster
-    return createPki(pki.dir, name, tls, notBefore, this.#options.passphrase)
+    return this.#options.state.createPki(this.#cluster.tls, notBefore)
   }
 
   #task<T>(what: string, work: () => Promise<T>): Promise<T> {

@@ -6,7 +6,7 @@ import { runScript } from './run-script.ts'
 import type { Connection, Script } from '../host/host.ts'
 import type { Writer } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'
-import { operationText, removeOperation, writeOperation, parseOperation, type OperationRecord } from './operation.ts'
+import { operationText, parseOperation, type LocalRecord, type OperationRecord } from './operation.ts'
 import { takeLocks } from './locks.ts'
 import type { HostReading } from './playbook.ts'
 
@@ -14,7 +14,7 @@ import type { HostReading } from './playbook.ts'
 export interface Intent {
   operation: OperationRecord
   /** Beside the inventory. */
-  localPath: string
+  local: LocalRecord
   /** On every reachable host. */
   hostPath: string
   /** Keep the record after the last change, until the user has edited the inventory. */
@@ -27,9 +27,9 @@ export interface Intent {
 
 /** Writes the local record first: no host may have a record that its controller does not have, as then no command could finish it. */
 export async function writeRecord(intent: Intent, context: Writer): Promise<void> {
-  await writeOperation(intent.localPath, intent.operation)
+  await intent.local.write(intent.operation)
   await writeOnHosts(intent, context)
-  await writeOperation(intent.localPath, { ...intent.operation, onHosts: true })
+  await intent.local.write({ ...intent.operation, onHosts: true })
   context.emit({ type: 'record-written', operation: intent.operation.name })
 }
 
@@ -47,15 +47,15 @@ export async function endIntent(intent: Intent, context: Writer): Promise<void> 
 export async function withdrawIntent(intent: Intent, context: Writer): Promise<void> {
   const { onHosts: _, ...operation } = intent.operation
   const { suspended } = operation
-  await writeOperation(intent.localPath, operation)
+  await intent.local.write(operation)
   await removeElsewhere(intent, context)
   if (suspended === undefined) {
     const script = { text: 'rm -f -- "$1"', args: [intent.hostPath] }
     await onReachable(intent, context, 'remove the operation record', script)
-    await removeOperation(intent.localPath)
+    await intent.local.remove()
   } else {
     await writeOnHosts({ ...intent, operation: suspended }, context)
-    await writeOperation(intent.localPath, { ...suspended, onHosts: true })
+    await intent.local.write({ ...suspended, onHosts: true })
   }
 }
 

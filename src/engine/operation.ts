@@ -1,7 +1,3 @@
-import { open, readFile, rename, rm } from 'node:fs/promises'
-import { dirname } from 'node:path'
-import { makeDirectory } from '../base/make-directory.ts'
-
 /**
  * The record of an operation with several stages, from before the first change until after the last. It holds no progress: the current
  * stage is always read from the hosts and from etcd.
@@ -23,16 +19,17 @@ export interface OperationRecord {
   onHosts?: true
 }
 
+/** The controller's copy of the operation record. */
+export interface LocalRecord {
+  read(): Promise<OperationRecord | undefined>
+  write(operation: OperationRecord): Promise<void>
+  remove(): Promise<void>
+  /** Throws now if a later write would fail. `contents` names that write in the message. */
+  refuseUnwritable(contents: string): void
+}
+
 /** The format of the files, in which the suspended operation has its name from the first release. */
 type Stored = Omit<OperationRecord, 'suspended'> & { beneath?: Stored }
-
-export async function readOperation(path: string): Promise<OperationRecord | undefined> {
-  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined
-    throw error
-  })
-  return text === undefined ? undefined : parseOperation(text)
-}
 
 export function parseOperation(text: string): OperationRecord | undefined {
   try {
@@ -54,24 +51,12 @@ export function operationText(operation: OperationRecord): string {
   return `${JSON.stringify(inOrder(operation), undefined, 2)}\n`
 }
 
+export function localOperationText(operation: OperationRecord): string {
+  return `${JSON.stringify({ ...inOrder(operation), onHosts: operation.onHosts }, undefined, 2)}\n`
+}
+
 function inOrder({ name, args, finish, since, controller, told, suspended }: OperationRecord): Stored {
   return { name, args, finish, since, controller, told, ...(suspended && { beneath: inOrder(suspended) }) }
 }
 
-export async function writeOperation(path: string, operation: OperationRecord): Promise<void> {
-  makeDirectory(dirname(path), 0o700)
-  const temporary = `${path}.${process.pid}.tmp`
-  const file = await open(temporary, 'w', 0o600)
-  try {
-    const local = { ...inOrder(operation), onHosts: operation.onHosts }
-    await file.writeFile(`${JSON.stringify(local, undefined, 2)}\n`)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-  await rename(temporary, path)
-}
-
-export async function removeOperation(path: string): Promise<void> {
-  await rm(path, { force: true })
-}
+export { writeOperation } from '../state/record-file.ts'

@@ -40,11 +40,16 @@ export async function createPki(
   return create(dir, ca, firstState(cluster), { thisUpdate: notBefore, nextUpdate }, passphrase)
 }
 
-/** Creates the store with the CA of another tool, and with its revocations. */
+/** The CA of another tool, with its revocations. */
+export interface ImportedCa {
+  ca: KeyPair
+  revoked: readonly Revocation[]
+}
+
 export async function createPkiFrom(
   dir: string,
   cluster: string,
-  { ca, revoked }: { ca: KeyPair; revoked: readonly Revocation[] },
+  { ca, revoked }: ImportedCa,
   times: CrlTimes,
   passphrase?: Passphrase,
 ): Promise<PkiStore> {

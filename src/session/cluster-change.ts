@@ -5,7 +5,6 @@ import type { Emit } from '../engine/events.ts'
 import type { OperationRecord } from '../engine/operation.ts'
 import type { Cluster, NodeName, RevealSecret } from '../inventory/model.ts'
 import type { Move } from '../inventory/move.ts'
-import type { Passphrase } from '../pki/ca-key.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {
@@ -47,8 +46,6 @@ export interface ProviderOptions extends ClusterChange {
   may: NonNullable<ClusterChange['may']>
   /** `--on`: only these nodes are changed. The others count for the quorum, and their problems refuse nothing. */
   on?: ReadonlySet<NodeName> | undefined
-  /** Decrypts the key of the CA. */
-  passphrase?: Passphrase | undefined
   /** Reads the files of `backup.secrets`. */
   reveal?: RevealSecret | undefined
   /** The operation record beside the inventory. */

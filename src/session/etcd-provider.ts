@@ -19,11 +19,8 @@ import { asFound, withoutReturned } from '../observe/found/as-found.ts'
 import { readHost } from '../observe/parse/host.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
-import { pkiPassphrase } from './secrets.ts'
 import { binariesForRestore } from '../features/backups/restore/binaries.ts'
 import type { Session } from './session.ts'
-import { readOperation } from '../engine/operation.ts'
-import { recordPath } from '../preflight/operation/unfinished.ts'
 import { clusterProblems, isNarrowedUp, withoutRemoved } from './cluster-problems.ts'
 import { fittingFormation } from './fitting-formation.ts'
 import type { StageTarget, DesiredState, EtcdChange } from '../desired/state.ts'
@@ -31,6 +28,7 @@ import { isTlsTarget, withTlsStage } from '../desired/tls-stages.ts'
 import { membersWanted } from '../desired/build-members.ts'
 import { upgradeProbe } from '../observe/probe/upgrade.ts'
 import { expiredCaProblems, validityProblems } from '../preflight/certificate-validity.ts'
+import type { StoredState } from '../state/state.ts'
 
 /** Provides one etcd cluster to the engine: its probes, its desired state and its checks. */
 export class EtcdProvider implements Provider<DesiredState, ObservedState, StageTarget> {
@@ -51,13 +49,13 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   /** The store after the last `prepare`. */
   #ready: PkiStore | undefined
 
-  constructor(options: ProviderOptions) {
+  constructor(options: ProviderOptions, state: StoredState) {
     this.#options = options
     const { cluster, moves, leaves } = options
     this.#unmoved = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
     this.#cluster = moves === undefined ? this.#unmoved : moving(this.#unmoved, moves)
     const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
-    this.#pki = new ClusterPki({ ...options, cluster: this.#cluster, replacesRevoked })
+    this.#pki = new ClusterPki({ ...options, state, cluster: this.#cluster, replacesRevoked })
   }
 
   /** Reads `pki/`, which the first check needs. */
@@ -208,17 +206,17 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
 /** Opens a provider for the cluster of the session. Without other wishes, the change is the one of `up`. */
 export async function openProvider(session: Session, change: ProviderWishes = {}): Promise<EtcdProvider> {
   const { cluster, emit, signal, on } = session
-  const provider = new EtcdProvider({
+  const options: ProviderOptions = {
     cluster,
     emit,
     signal,
     on,
     may: on === undefined ? 'form' : 'change',
-    recorded: await readOperation(recordPath(cluster)),
-    passphrase: pkiPassphrase(session),
+    recorded: await session.state.record.read(),
     reveal: session.reveal,
     ...change,
-  })
+  }
+  const provider = new EtcdProvider(options, session.state)
   await provider.open()
   return provider
 }

@@ -3,7 +3,6 @@ import { shellFile } from '../base/shell-file.ts'
 import type { Problem } from '../engine/problem.ts'
 import { refuse } from '../engine/refuse.ts'
 import { runScript } from '../engine/run-script.ts'
-import { openPki } from '../pki/open.ts'
 import { isSamePlace, type RecordedMember } from '../pki/state.ts'
 import { endedMembersOf, endedWarning } from '../preflight/ended-members.ts'
 import { closeAll } from './connect.ts'
@@ -15,9 +14,11 @@ import { managedBy } from '../observe/ownership.ts'
  * Forgets members of ended clusters that are stopped now, so that later commands do not warn about them. Returns a problem for each member
  * that `recover` has left out: an error if it is back, otherwise a warning.
  */
-export async function forgetStopped(session: Pick<Session, 'cluster' | 'reveal' | 'signal'>): Promise<Problem[]> {
+export async function forgetStopped(
+  session: Pick<Session, 'cluster' | 'state' | 'reveal' | 'signal'>,
+): Promise<Problem[]> {
   const { cluster } = session
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await session.state.openPki()
   const ended = endedMembersOf(cluster, store)
   const states = await seeEnded(session, ended)
   const stopped = ended.filter((member) => states.get(member) === 'stopped')
@@ -43,11 +44,11 @@ export function reportGone(session: Session, problems: readonly Problem[]): void
  * its name again. Returns false if no ended cluster had a member there.
  */
 export async function forgetHost(
-  { emit, ...session }: Pick<Session, 'cluster' | 'emit' | 'reveal' | 'signal'>,
+  { emit, ...session }: Pick<Session, 'cluster' | 'state' | 'emit' | 'reveal' | 'signal'>,
   address: string,
 ): Promise<boolean> {
   const { cluster } = session
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await session.state.openPki()
   const members = (store?.ended ?? []).filter(({ peer }) => peer.address === address)
   const states = await seeEnded(session, members)
   const running = members.find((member) => states.get(member) === 'runs')

@@ -12,10 +12,12 @@ import { narrowed } from './inventory/find-node.ts'
 import { givenFlags, type CommonOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
 import { toExitCode } from './print-error.ts'
+import { openState, type StoredState } from '../state/state.ts'
 
 /** A running command that prints the output of the hosts, and besides that only errors and warnings. */
 export interface HostOutputSession {
   cluster: Cluster
+  state: StoredState
   connections: Map<string, Connection>
   signal: AbortSignal
   /** Connects to a host again without questions. Skips logins that have failed before. */
@@ -93,6 +95,7 @@ async function openHosts(
   for (const [name, connection] of await connect(among)) connections.set(name, connection)
   return {
     cluster: among,
+    state: openState(cluster, context.reveal),
     connections,
     signal,
     write: outputWriter(),

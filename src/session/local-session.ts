@@ -1,18 +1,19 @@
 import { usageError, type ExitCode } from '../base/errors.ts'
 import { loadInventory } from '../inventory/load.ts'
 import type { Cluster, RevealSecret } from '../inventory/model.ts'
-import { openPki } from '../pki/open.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { createAsk, type AskPerson } from '../ui/ask.ts'
 import { colorsOf, type Colors } from '../ui/colors.ts'
 import { cleanLine } from '../ui/text.ts'
 import { givenFlags, type CommonOptions } from './options.ts'
-import { pkiPassphrase, secretReader } from './secrets.ts'
+import { secretReader } from './secrets.ts'
 import { toExitCode } from './print-error.ts'
+import { openState, type StoredState } from '../state/state.ts'
 
 /** A running command that needs the inventory and `pki/`, but no connection to a host. */
 export interface LocalSession {
   cluster: Cluster
+  state: StoredState
   ask: AskPerson
   reveal: RevealSecret
   /** Prints a line on stderr, as stdout is for the result. */
@@ -34,8 +35,9 @@ export function withLocalSession(
     const tell = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
     const cluster = await loadInventory(options.inventory, { connects: false })
     for (const warning of cluster.warnings) tell(`${colors.yellow('!')} ${warning}`)
-    const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase({ cluster, reveal }))
-    return work({ cluster, ask, reveal, tell, store, colors })
+    const state = openState(cluster, reveal)
+    const store = await state.openPkiToSign()
+    return work({ cluster, state, ask, reveal, tell, store, colors })
   })
 }
 

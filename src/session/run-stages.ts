@@ -2,20 +2,17 @@ import { askBeforeDowntime } from './ask-before-downtime.ts'
 import { hasBackupSecrets, inputsOf, withOptionalBackups } from './step-inputs.ts'
 import { askBeforeOlderFiles } from './ask-before-older-files.ts'
 import type { Intent } from '../engine/intent.ts'
-import { readOperation } from '../engine/operation.ts'
 import { converge } from '../engine/run.ts'
 import type { Outcome, RunContext } from '../engine/run-context.ts'
 import type { ObservedState } from '../observe/state.ts'
 import type { EtcdStage } from '../desired/state.ts'
 import type { ClusterChange } from './cluster-change.ts'
 import { openProvider } from './etcd-provider.ts'
-import { recordPath, waysOut } from '../preflight/operation/unfinished.ts'
+import { waysOut } from '../preflight/operation/unfinished.ts'
 import type { ChangeOptions } from './options.ts'
 import { contextOf, type Session } from './session.ts'
 import { unreachable } from './connect.ts'
-import { openPki } from '../pki/open.ts'
 import { membersToRecord } from '../desired/recorded-members.ts'
-import type { Cluster } from '../inventory/model.ts'
 
 export interface Running extends ClusterChange, Pick<RunContext, 'atPause'> {
   intent?: Intent
@@ -43,13 +40,13 @@ export async function runStages(
     if (intent !== undefined && !session.signal.aborted) await warnOfUnfinished(session)
     throw error
   })
-  await recordMembers(session.cluster, outcome.seen)
+  await recordMembers(session, outcome.seen)
   return outcome
 }
 
 /** If the operation has a record, it blocks all other commands, so print how to finish or cancel it. */
-export async function warnOfUnfinished({ cluster, connections, emit }: Session): Promise<void> {
-  const record = await readOperation(recordPath(cluster))
+export async function warnOfUnfinished({ state, connections, emit }: Session): Promise<void> {
+  const record = await state.record.read()
   if (record !== undefined)
     emit({ type: 'warning', message: `${record.name} is unfinished`, next: waysOut(record, unreachable(connections)) })
 }
@@ -58,8 +55,8 @@ export async function warnOfUnfinished({ cluster, connections, emit }: Session):
  * Records the members after each change, for later commands that look for the members of an ended cluster. An error does not fail the
  * command, as the next change records them again.
  */
-async function recordMembers(cluster: Cluster, seen: ObservedState): Promise<void> {
-  const store = await openPki(cluster.pki.dir, cluster.name).catch(() => undefined)
+async function recordMembers({ cluster, state }: Session, seen: ObservedState): Promise<void> {
+  const store = await state.openPki().catch(() => undefined)
   if (store?.formed === undefined) return
   await store.recordMembers(membersToRecord(cluster, seen, store.formed.members)).catch(() => {})
 }

@@ -3,10 +3,6 @@ import type { RevealSecret, SecretSource } from '../inventory/model.ts'
 import { Secret } from '../base/secret.ts'
 import { readText } from '../base/text-file.ts'
 import type { AskPerson } from '../ui/ask.ts'
-import type { Passphrase } from '../pki/ca-key.ts'
-import { passphraseFrom } from '../pki/passphrase.ts'
-import type { PkiStore } from '../pki/store.ts'
-import type { Session } from './session.ts'
 
 /** Reads each secret only once, so that seven hosts with the same password ask one question. */
 export function secretReader(ask: Pick<AskPerson, 'secret'>): RevealSecret {
@@ -39,17 +35,4 @@ async function read(ask: Pick<AskPerson, 'secret'>, source: SecretSource): Promi
       'check the path and its permissions',
     )
   }
-}
-
-export function pkiPassphrase({ cluster, reveal }: Pick<Session, 'cluster' | 'reveal'>): Passphrase | undefined {
-  return passphraseFrom(cluster.pki.passphrase, reveal)
-}
-
-/** Checks the passphrase before an operation record is written, as the record would block all other commands. */
-export async function provePassphrase(
-  session: Pick<Session, 'cluster' | 'reveal'>,
-  store: PkiStore | undefined,
-): Promise<void> {
-  if (store === undefined) await pkiPassphrase(session)?.('make')
-  else await store.proveKey()
 }

@@ -26,10 +26,12 @@ import { answerFailure, wordFailure } from './print-error.ts'
 import { secretReader } from './secrets.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import { readSource } from '../inventory/source/read.ts'
+import { openState, type StoredState } from '../state/state.ts'
 
 /** The inventory, connections and output of a running command. */
 export interface Session {
   cluster: Cluster
+  state: StoredState
   connections: ReadonlyMap<string, Connection>
   emit: Emit
   ask: AskPerson
@@ -61,7 +63,7 @@ export interface EventSessionOptions {
    * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It may include nodes
    * that are no longer in the inventory.
    */
-  reachAlso?: (cluster: Cluster) => Promise<ReadonlyMap<NodeName, readonly SshTarget[]>>
+  reachAlso?: (local: Pick<Session, 'cluster' | 'state'>) => Promise<ReadonlyMap<NodeName, readonly SshTarget[]>>
 }
 
 /** Connects to the hosts, reports what the command does as events, and ends with a summary. Returns the exit code and never throws. */
@@ -85,12 +87,12 @@ export async function withSession(
   const json = options.json === true && stdout === 'events'
   const isTTY = process.stderr.isTTY && printsHostOutput !== true
   const renderer = await openRenderer(chooseRenderer({ json, isTTY, env: process.env, verbose }), verbose)
-  const state: RunState = { changed: new Set(), restarted: new Set() }
+  const progress: RunProgress = { changed: new Set(), restarted: new Set() }
   const warned = new Set<string>()
   const events: Emit[] = [silentUnlessChanging ? silentUntilChange(renderer.emit) : renderer.emit]
   const emit = (event: RunEvent): void => {
     if (event.type === 'warning' && warned.size === warned.add(`${event.host}: ${event.message}`).size) return
-    if (event.type === 'pause') state.pausedAfter = event.stage
+    if (event.type === 'pause') progress.pausedAfter = event.stage
     for (const listener of events) listener(event)
   }
   const answers: string[] = []
@@ -116,11 +118,12 @@ export async function withSession(
     if (command === 'plan' || asksForChanges(command))
       for (const message of warnings.filter((each) => !later.includes(each))) emit({ type: 'warning', message })
     const reveal = secretReader(ask)
+    const state = openState(cluster, reveal)
     const connecting = { command, options, emit, ask, reveal, signal }
-    connections = new Map(await connectToAll(cluster, await reachAlso?.(cluster), connecting))
+    connections = new Map(await connectToAll(cluster, await reachAlso?.({ cluster, state }), connecting))
     const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const fence = { dir: layoutOf(cluster).lockDir, token: randomBytes(16).toString('hex'), holder }
-    const session = { cluster, connections, emit, ask, reveal, signal, fence, on, answer, ...state }
+    const session = { cluster, state, connections, emit, ask, reveal, signal, fence, on, answer, ...progress }
     code = await work(session, reconnecting(cluster, connections, connecting)).catch(async (error: unknown) => {
       throw (isUnfinished(error) && (await liveRun(session))) || error
     })
@@ -132,7 +135,7 @@ export async function withSession(
   const logProblem = log?.problem()
   if (failure === undefined && logProblem !== undefined)
     emit({ type: 'warning', message: `could not write the log of this run: ${logProblem}` })
-  emit({ type: 'run-end', exitCode: code, summary: summaryOf(begunMs, connections, state) })
+  emit({ type: 'run-end', exitCode: code, summary: summaryOf(begunMs, connections, progress) })
   await renderer.close()
   if (failure === undefined) for (const text of answers) process.stdout.write(text)
   else if (options.json !== true) await wordFailure(failure.error)
@@ -143,12 +146,12 @@ export async function withSession(
   return code
 }
 
-type RunState = Pick<Session, 'changed' | 'restarted'> & { pausedAfter?: string }
+type RunProgress = Pick<Session, 'changed' | 'restarted'> & { pausedAfter?: string }
 
 function summaryOf(
   begunMs: number,
   connections: ReadonlyMap<string, Connection>,
-  { changed, restarted, ...paused }: RunState,
+  { changed, restarted, ...paused }: RunProgress,
 ): RunSummary {
   const absent = unreachable(connections)
   const hosts = [...connections.values()].flatMap((each) => (each.kind === 'connected' ? [each.host] : []))

@@ -1,6 +1,6 @@
 import { DeployError, refusedError, type ExitCode } from '../../base/errors.ts'
 import type { Problem } from '../../engine/problem.ts'
-import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
 import { operationNames } from '../../engine/operation-names.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { moving } from '../../desired/address-stages.ts'
@@ -16,7 +16,7 @@ import { recoveryProbe } from '../../observe/probe/redirects.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { isLoopbackHost } from '../../preflight/addresses/loopback.ts'
 import { checkMoves } from '../../preflight/addresses/new.ts'
-import { abortLine, recordPath } from '../../preflight/operation/unfinished.ts'
+import { abortLine } from '../../preflight/operation/unfinished.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
 import {
   editMoves,
@@ -45,8 +45,8 @@ const operationName = operationNames.changeIp
 
 /** Changes addresses, ports or DNS names of members. Reads their current ones from the hosts and from etcd. */
 export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
-  const reachAlso = async (cluster: Cluster) => {
-    const recorded = await readOperation(recordPath(cluster))
+  const reachAlso = async ({ cluster, state }: Pick<Session, 'cluster' | 'state'>) => {
+    const recorded = await state.record.read()
     const moves =
       recorded?.name === operationName
         ? movesRecorded(recorded)

@@ -2,10 +2,8 @@ import { moving } from '../../desired/address-stages.ts'
 import { refuseForbiddingCa } from '../../desired/ca-limits.ts'
 import { refuseClockBefore, refuseWrongClock } from '../../desired/issue-times.ts'
 import { addressesOf, type Move } from '../../inventory/move.ts'
-import { openPki } from '../../pki/open.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import { operationNames } from '../../engine/operation-names.ts'
-import { pkiPassphrase, provePassphrase } from '../../session/secrets.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
 import type { Session } from '../../session/session.ts'
 
@@ -16,17 +14,17 @@ export async function refuseEarlyFor(session: Session, moves: readonly Move[], s
   const operation = [operationNames.changeIp, operationNames.rotateCa]
   await refuseEarly(session, seen, { moves, operation })
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
-  await provePassphrase(session, await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session)))
+  await session.state.provePassphrase(await session.state.openPkiToSign())
 }
 
 /** Refuses new addresses for which no valid certificate could be issued, before the inventory is edited. */
 export async function refuseUnissuable(
-  { cluster }: Session,
+  { cluster, state }: Session,
   moves: readonly Move[],
   seen: ObservedState,
 ): Promise<void> {
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
-  const ca = (await openPki(cluster.pki.dir, cluster.name))?.ca()
+  const ca = (await state.openPki())?.ca()
   if (ca === undefined) return
   refuseForbiddingCa(moving(cluster, moves), seen, ca)
   refuseWrongClock(seen, cluster.tls.leafDays)

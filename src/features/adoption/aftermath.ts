@@ -2,8 +2,6 @@ import { starterText } from '../../etcd/found/member.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
-import { pkiPassphrase } from '../../session/secrets.ts'
 import type { Session } from '../../session/session.ts'
 import { holdPackages, renewApiserverClient } from './offers.ts'
 import { caKeyOf } from '../../observe/found/access.ts'
@@ -19,7 +17,7 @@ export async function tellAfterwards(
   const left = reachedHosts(seen).flatMap(([name, on]) => (on.found === undefined ? [] : [name]))
   if (left.length > 0)
     emit({ type: 'note', message: `not converted yet: ${left.join(', ')}; continue with: etcd-deploy adopt --convert` })
-  const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+  const store = await session.state.openPkiToSign()
   const packages = [...new Set(reachedHosts(seen).flatMap(([, on]) => (on.packages ?? []).map(({ name }) => name)))]
   const isHeld = await holdPackages(session, packages)
   const isKubeadm = [...etcds.values()].some(({ starter }) => starter.kind === 'manifest')

@@ -13,7 +13,6 @@ import { isHealthy, memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { KeyPair } from '../../pki/ca.ts'
 import { readForeignCa } from '../../pki/read-foreign-ca.ts'
-import { openPki } from '../../pki/open.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
 import { seeMembers } from './found/see-members.ts'
 import { beginOperation } from '../../session/operation/record.ts'
@@ -21,7 +20,6 @@ import { runOperation, type Found, type OperationOptions, type Plan } from '../.
 import { namedInventory } from '../../session/options.ts'
 import { checkSameData } from '../../session/same-data.ts'
 import { runStages } from '../../session/run-stages.ts'
-import { pkiPassphrase } from '../../session/secrets.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { tellAfterwards } from './aftermath.ts'
 import { foundCa, importCertificates } from './found/import-certificates.ts'
@@ -72,7 +70,7 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       ? [name]
       : [],
   )
-  const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+  const store = await session.state.openPkiToSign()
   // A run that was interrupted at its end must still remove its record.
   if (open.length === 0 && own === undefined) {
     refuseUnread(seen, session.on ?? seen.hosts.keys())

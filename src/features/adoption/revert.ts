@@ -7,7 +7,6 @@ import type { Cluster } from '../../inventory/model.ts'
 import { turnOf } from '../../observe/members.ts'
 import { seeMembers } from './found/see-members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { narrowed } from '../../session/inventory/find-node.ts'
@@ -39,7 +38,7 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
       return exitCode.done
     }
     refuseUnread(seen, on)
-    const store = await openPki(cluster.pki.dir, cluster.name)
+    const store = await session.state.openPki()
     const recordOf = (name: string) => readAdopted(cluster, reached(seen, name))
     const reasons = [
       ...[...on].flatMap((name) => whyNot(cluster, name, seen, store)),

@@ -8,8 +8,6 @@ import type { NodeName } from '../../inventory/model.ts'
 import type { FoundEtcd } from '../../observe/found/etcd.ts'
 import { logsInByCertificate } from '../../observe/found/admission.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
-import { pkiPassphrase } from '../../session/secrets.ts'
 import type { Session } from '../../session/session.ts'
 import { foundCa, importCertificates } from './found/import-certificates.ts'
 
@@ -38,10 +36,9 @@ export async function installRootCertificate(
   if (key === undefined || clusterId === undefined || ![...etcds.values()].every(logsInByCertificate)) return false
   const question = `etcd's authentication is on. Issue a certificate for its user root, with the key of the CA in ${key.key} on ${key.name}?`
   if (!(await ask.confirm(question, '--yes'))) return false
-  const passphrase = pkiPassphrase(session)
-  const known = await openPki(cluster.pki.dir, cluster.name, passphrase)
+  const known = await session.state.openPkiToSign()
   if (known === undefined) await importCertificates(session, etcds, { clusterId, given: undefined })
-  const store = known ?? (await openPki(cluster.pki.dir, cluster.name, passphrase))
+  const store = known ?? (await session.state.openPkiToSign())
   if (store === undefined) return false
   if (store.leaf(adminName, 'client') === undefined) {
     const requests = leafRequests(cluster, new Map(reachedHosts(seen))).filter(({ name }) => name === adminName)

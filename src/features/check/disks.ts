@@ -9,7 +9,6 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { between, countOf, slowOperations } from '../../observe/disk/latency.ts'
 import { seeWires, type MetricsSeen } from '../../observe/network/tls-endpoints.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
 import { missingPrograms } from '../../session/missing-programs.ts'
 import type { Session } from '../../session/session.ts'
 import { shellFile } from '../../base/shell-file.ts'
@@ -29,8 +28,7 @@ export async function measureDisks<T>(
   meanwhile: () => Promise<T>,
   { writes } = { writes: false },
 ): Promise<[Map<NodeName, DiskMeasured>, T]> {
-  const { cluster } = session
-  const pki = await openPki(cluster.pki.dir, cluster.name).catch(() => undefined)
+  const pki = await session.state.openPki().catch(() => undefined)
   const connections = new Map([...session.connections].filter(([name]) => reached(seen, name)?.process !== undefined))
   const read = () => seeWires({ ...session, connections }, pki?.leaf(adminName, 'client'))
   const first = await read()

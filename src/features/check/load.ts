@@ -1,5 +1,4 @@
 import { hostOf } from '../../engine/observe.ts'
-import { readOperation } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { runScript } from '../../engine/run-script.ts'
@@ -13,7 +12,6 @@ import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { seeHosts } from '../../observe/hosts.ts'
 import { isHealthy, isLeader, memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { recordPath } from '../../preflight/operation/unfinished.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { otherOperation } from '../../session/hosts-provider.ts'
 import type { Session } from '../../session/session.ts'
@@ -33,7 +31,7 @@ export async function withLoad<T>(
   work: (run: () => Promise<LoadResult>) => Promise<T>,
 ): Promise<T> {
   const { cluster, ask, emit } = session
-  const recorded = await readOperation(recordPath(cluster))
+  const recorded = await session.state.record.read()
   const refuseAt = (now: ObservedState): void =>
     refuse(session, [...otherOperation(recorded, now), ...loadProblems(cluster, now, size)])
   refuseAt(seen)

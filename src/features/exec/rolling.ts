@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto'
 
 import { operationNames } from '../../engine/operation-names.ts'
-import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
 import { refusal, type Problem } from '../../engine/problem.ts'
 import { usageError, type ExitCode } from '../../base/errors.ts'
 import { seeHosts } from '../../observe/hosts.ts'
-import { abortLine, recordPath } from '../../preflight/operation/unfinished.ts'
+import { abortLine } from '../../preflight/operation/unfinished.ts'
 import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
 import { namedInventory } from '../../session/options.ts'
@@ -59,7 +59,7 @@ function decide(
   return {
     record,
     check: async () =>
-      own === undefined || cancels ? [] : checkSameJob(own, typed, await readOperation(recordPath(cluster))),
+      own === undefined || cancels ? [] : checkSameJob(own, typed, await session.state.record.read()),
     ask: async () => {
       if (own === undefined && recordedJob(record).reboot !== 'never') await confirmOtherEtcds(session, seen)
     },

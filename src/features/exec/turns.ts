@@ -141,7 +141,7 @@ async function seeSettled(run: Rolling): Promise<ObservedState> {
 /** Makes the checks of `restart`, so that no member is stopped that could not start again. */
 async function refuseUnfit({ hosts: { session }, intent }: Rolling, seen: ObservedState): Promise<DesiredState> {
   const own = [intent.operation, intent.operation.suspended].flatMap((each) => each ?? [])
-  const recorded = await recordedOperation(session.cluster, seen)
+  const recorded = await recordedOperation(session.state, seen)
   // Another controller may have begun a run with another command before this one had the locks.
   if (!own.some(({ since }) => since === recorded?.since)) refuse(session, checkUnfinished(recorded, undefined, seen))
   const provider = await openProvider(session, { may: 'restart', operation: own.map(({ name }) => name) })

@@ -108,7 +108,7 @@ function planOf(
       const { memberAdd: playbook } = await import('../../../playbooks/member-add.ts')
       return runJoin(session, options, playbook, { name, seen, about })
     },
-    report: () => removePendingCleanup(cluster, name),
+    report: () => removePendingCleanup(session, name),
   }
 }
 

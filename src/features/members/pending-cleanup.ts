@@ -1,5 +1,4 @@
-import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { openPki } from '../../pki/open.ts'
+import type { NodeName } from '../../inventory/model.ts'
 import type { Left } from '../../pki/state.ts'
 import { isMoot, byHand, toBeFeared } from '../../preflight/pending-cleanup.ts'
 import type { RemovedMember } from '../../desired/state.ts'
@@ -9,19 +8,22 @@ import type { Session } from '../../session/session.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
 /** Reads from `pki/` the removed member of this name, if its host still needs a cleanup. */
-export async function pendingCleanup(cluster: Cluster, name: NodeName): Promise<Left | undefined> {
-  const store = await openPki(cluster.pki.dir, cluster.name)
+export async function pendingCleanup(
+  { cluster, state }: Pick<Session, 'cluster' | 'state'>,
+  name: NodeName,
+): Promise<Left | undefined> {
+  const store = await state.openPki()
   return store?.left.find((left) => left.node.name === name && !isMoot(cluster, left))
 }
 
-export async function addPendingCleanup(cluster: Cluster, { id, node }: RemovedMember): Promise<void> {
+export async function addPendingCleanup({ state }: Session, { id, node }: RemovedMember): Promise<void> {
   if (node === undefined) return
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await state.openPki()
   await store?.rememberLeft({ node, memberId: id, since: new Date().toISOString() })
 }
 
-export async function removePendingCleanup(cluster: Cluster, name: NodeName): Promise<void> {
-  const store = await openPki(cluster.pki.dir, cluster.name)
+export async function removePendingCleanup({ state }: Session, name: NodeName): Promise<void> {
+  const store = await state.openPki()
   await store?.forgetLeft(name)
 }
 

@@ -2,7 +2,6 @@ import { refuse } from '../../engine/refuse.ts'
 import type { Cluster, NodeName, SshTarget } from '../../inventory/model.ts'
 import { seeHosts } from '../../observe/hosts.ts'
 import { reached } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
 import { isSamePlace, type EndedMember } from '../../pki/state.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
 import { endMembers } from '../../session/end-members.ts'
@@ -10,8 +9,11 @@ import { forgetHost } from '../../session/forget-ended.ts'
 import type { Session } from '../../session/session.ts'
 
 /** Finds a member that `recover` has left out. If a new host has its name now, only its address identifies it. */
-export async function goneNamed(cluster: Cluster, word: string): Promise<EndedMember | undefined> {
-  const store = await openPki(cluster.pki.dir, cluster.name)
+export async function goneNamed(
+  { cluster, state }: Pick<Session, 'cluster' | 'state'>,
+  word: string,
+): Promise<EndedMember | undefined> {
+  const store = await state.openPki()
   const namesakes = [
     ...cluster.nodes,
     ...(store?.formed?.members ?? []),
@@ -37,7 +39,7 @@ export function goneTarget(cluster: Cluster, member: EndedMember): Map<NodeName,
  */
 export async function removeGone(whole: Session, word: string): Promise<boolean> {
   const { cluster, emit } = whole
-  const member = await goneNamed(cluster, word)
+  const member = await goneNamed(whole, word)
   if (member === undefined) return false
   const { clusterId, peer } = member
   const node = { ...member, name: hostName(cluster, member) }
@@ -51,7 +53,7 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   const also = [`if the host no longer exists: etcd-deploy member remove ${peer.address}`]
   refuse(session, unreachableProblems(node, seen, { forming: false, also }))
   await endMembers(session, clusterId)
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await session.state.openPki()
   await store?.forgetEnded((each) => isSamePlace(each, member))
   emit({
     type: 'note',

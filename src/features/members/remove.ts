@@ -1,15 +1,14 @@
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
-import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
 import { operationNames } from '../../engine/operation-names.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { RemovedMember } from '../../desired/state.ts'
-import type { Cluster } from '../../inventory/model.ts'
 import type { ReplacedLines } from '../../inventory/source/replaced-lines.ts'
 import { withoutNode } from '../../inventory/without-node.ts'
 import { observeAfterElection } from '../../observe/after-election.ts'
 import { isRemoved, memberList } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import { recordPath, checkUnfinished, withoutMember } from '../../preflight/operation/unfinished.ts'
+import { checkUnfinished, withoutMember } from '../../preflight/operation/unfinished.ts'
 import { isAbout, leaverNamed, leaverRecorded } from '../../preflight/removed-member.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
 import { duringAdoption } from '../adoption/found/during-adoption.ts'
@@ -33,26 +32,26 @@ import { removeFromInventory, returnToInventory } from '../../session/inventory/
 import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
 import { amongMembers } from '../../session/without-new-nodes.ts'
 import { nearest } from '../../base/nearest.ts'
-import { openPki } from '../../pki/open.ts'
 import { forgetHost } from '../../session/forget-ended.ts'
 
 const operationName = operationNames.memberRemove
 
 /** Removes a member permanently and cleans up its host. If the host is unreachable, the same command cleans it up later. */
 export function memberRemove(word: string, options: OperationOptions): Promise<ExitCode> {
-  const reachAlso = async (cluster: Cluster) => {
-    const gone = await goneNamed(cluster, word)
+  const reachAlso = async (local: Pick<Session, 'cluster' | 'state'>) => {
+    const { cluster } = local
+    const gone = await goneNamed(local, word)
     if (gone !== undefined) return goneTarget(cluster, gone)
-    const node = (await recordedTarget(cluster, word)).target?.node
+    const node = (await recordedTarget(local, word)).target?.node
     const isListed =
       node === undefined || cluster.nodes.some(({ name, ssh }) => name === node.name || ssh.host === node.ssh.host)
-    return new Map([...(await reachedAmid(cluster)), ...(isListed ? [] : [[node.name, [node.ssh]] as const])])
+    return new Map([...(await reachedAmid(local)), ...(isListed ? [] : [[node.name, [node.ssh]] as const])])
   }
   const work = async (whole: Session): Promise<ExitCode> => {
     if (options.abort !== true && (await removeGone(whole, word))) return exitCode.done
     const session = await duringAdoption(whole)
     const { cluster } = session
-    const { cleanup, target: known } = await recordedTarget(cluster, word)
+    const { cleanup, target: known } = await recordedTarget(session, word)
     const nodes = known?.node === undefined ? cluster.nodes : [...withoutNode(cluster, known.name).nodes, known.node]
     return runOperation(session, options, {
       name: operationName,
@@ -82,14 +81,14 @@ async function undo(session: Session, record: OperationRecord): Promise<void> {
   if (target === undefined) return
   if (target.node !== undefined)
     await returnToInventory(session, [target.node], record.args['edit'] as ReplacedLines | undefined)
-  await removePendingCleanup(session.cluster, target.name)
+  await removePendingCleanup(session, target.name)
 }
 
 /** Reads on the controller which member an unfinished removal is about, or whose host still needs a cleanup. */
-async function recordedTarget(cluster: Cluster, word: string) {
-  const local = await readOperation(recordPath(cluster))
+async function recordedTarget(session: Pick<Session, 'cluster' | 'state'>, word: string) {
+  const local = await session.state.record.read()
   const unfinished = local?.name === operationName ? leaverRecorded(local) : undefined
-  const cleanup = await pendingCleanup(cluster, word)
+  const cleanup = await pendingCleanup(session, word)
   const target = unfinished ?? (cleanup && { name: cleanup.node.name, id: cleanup.memberId, node: cleanup.node })
   return { cleanup, target }
 }
@@ -119,7 +118,7 @@ async function planOf(
     editInventory: async (keep) => {
       const edited = await editInventory(whole, target, { seen, own }, keep)
       // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the end.
-      await addPendingCleanup(session.cluster, target)
+      await addPendingCleanup(session, target)
       return { ...edited, cluster: withoutNode(session.cluster, target.name) }
     },
     run: ({ cluster }, { intent, ...about }) =>
@@ -129,7 +128,7 @@ async function planOf(
         intent: { ...intent, notOn: target.name, elsewhere: whole.connections },
       }),
     report: async ({ cluster, emit }, { seen: now }) => {
-      if (reached(now, target.name) !== undefined) await removePendingCleanup(cluster, target.name)
+      if (reached(now, target.name) !== undefined) await removePendingCleanup(session, target.name)
       reportCleanup({ cluster, emit }, target, now, finish)
       tellEndpoints(emit, cluster)
     },
@@ -166,7 +165,7 @@ async function nothingToRemove(session: Session, word: string, seen: ObservedSta
   const { cluster, emit } = session
   if (await forgetHost(session, word)) return exitCode.done
   const members = memberList(seen)
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await session.state.openPki()
   const wasMember = store?.issued.some(({ name, kind }) => name === word && kind === 'peer') === true
   if (members !== undefined && wasMember) {
     emit({ type: 'note', message: `${word} is no longer a member, and nothing is left to clean up` })

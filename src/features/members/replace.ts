@@ -1,5 +1,5 @@
 import { refusedError, usageError, type ExitCode } from '../../base/errors.ts'
-import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
 import { refusal, type Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -11,7 +11,6 @@ import { firstProblems } from '../../preflight/first-problems.ts'
 import { checkQuorumToReplace, withoutList } from '../../preflight/quorum/members.ts'
 import { nodeProblems } from '../../preflight/membership.ts'
 import { checkMoves } from '../../preflight/addresses/new.ts'
-import { recordPath } from '../../preflight/operation/unfinished.ts'
 import { memberNamed } from '../../preflight/removed-member.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { duringAdoption, type ConfirmFound } from '../adoption/found/during-adoption.ts'
@@ -40,9 +39,9 @@ const operationName = 'member replace'
 
 /** Replaces a dead, wiped or damaged member: removes it from the cluster, then adds it again as a new one. */
 export function memberReplace(name: string, options: ReplaceOptions, confirmFound?: ConfirmFound): Promise<ExitCode> {
-  const reachAlso = async (cluster: Cluster) => {
+  const reachAlso = async ({ cluster, state }: Pick<Session, 'cluster' | 'state'>) => {
     if (options.abort === true) return new Map()
-    const recorded = await readOperation(recordPath(cluster))
+    const recorded = await state.record.read()
     const node = nodeNamed(cluster, name)
     const moves = recorded?.name === operationName ? movesRecorded(recorded) : moveOf(node, options.with)
     const [move] = moves

@@ -5,7 +5,6 @@ import { refuse } from '../../engine/refuse.ts'
 import { refusedError, type DeployError } from '../../base/errors.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import { tellV2Keys, v2KeysOf, v2Sentence } from '../../observe/v2-keys.ts'
-import { openPki } from '../../pki/open.ts'
 import { checkDeletedData } from '../../preflight/data/deleted.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { abortLine } from '../../preflight/operation/unfinished.ts'
@@ -41,7 +40,7 @@ import { findSources, takeNewest } from './sources.ts'
 
 export async function planRecovery(whole: Session, options: RecoverOptions, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)
-  const store = await openPki(whole.cluster.pki.dir, whole.cluster.name)
+  const store = await whole.state.openPki()
   const now = situationOf(whole, found, store, presentClusterId(whole.cluster, found.seen, store))
   const { session, seen, clusterId, survivors, earlier, settled, hasEnded } = now
   if (store === undefined || clusterId === undefined) throw nothingToRecover(whole, options, now)

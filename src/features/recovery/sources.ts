@@ -73,7 +73,7 @@ export async function findSources(
   const found = [...survivors, ...backups]
   if (from === undefined || found.some(({ name }) => name === from)) return found
   if (existsSync(from))
-    return [...found, await localFile(from, copyPath(cluster, clusterId, 'unpacked'), skipHashCheck)]
+    return [...found, await localFile(from, copyPath(session, clusterId, 'unpacked'), skipHashCheck)]
   throw usageError(`--from ${from}: no survivor, backup or file has this name`, [
     ...found.map(({ name }) => `--from ${name}`),
     '--from FILE, for a snapshot on the controller',
@@ -82,14 +82,14 @@ export async function findSources(
 
 /** Stops the survivors, compares their data with the other sources, and brings the chosen data to the controller. */
 export async function takeNewest(whole: Session, found: readonly Found[], search: Search): Promise<DataFile> {
-  const { cluster, emit } = whole
+  const { emit } = whole
   const { seen, clusterId, from, command } = search
   return withLocks(whole, async (session) => {
     const doubts = await settleSurvivors(session, seen)
     const copied = found
       .filter(({ kind, name }) => kind === 'survivor' && (from ?? name) === name)
       .map(({ name }) => name)
-    const copyOf = (name: NodeName): string => copyPath(cluster, clusterId, name)
+    const copyOf = (name: NodeName): string => copyPath(session, clusterId, name)
     for (const name of copied) await copyDatabase(session, name, copyOf(name))
     const sources = found.map((source) =>
       copied.includes(source.name)

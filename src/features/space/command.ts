@@ -4,7 +4,6 @@ import { exitCode, type ExitCode } from '../../base/errors.ts'
 import { seeCompactor } from '../../observe/compactor.ts'
 import { seeWires } from '../../observe/network/tls-endpoints.ts'
 import { reachedHosts } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
 import { seeMembers } from '../adoption/found/see-members.ts'
 import { readBackups } from '../backups/stored/read-backups.ts'
 import type { ChangeOptions } from '../../session/options.ts'
@@ -67,7 +66,7 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
 /** etcd 3.3 reports the part in use only in its metrics. */
 async function withPartInUse(session: Session, databases: Database[]): Promise<Database[]> {
   if (databases.every(({ inUseBytes }) => inUseBytes !== undefined)) return databases
-  const pki = await openPki(session.cluster.pki.dir, session.cluster.name).catch(() => undefined)
+  const pki = await session.state.openPki().catch(() => undefined)
   const wires = await seeWires(session, pki?.leaf(adminName, 'client'))
   return databases.map((database) => {
     const answer = wires.get(database.name)?.metrics

@@ -5,7 +5,6 @@ import { snapshotStatus } from '../../etcd/snapshot-status.ts'
 import { fetchBackup } from '../backups/stored/fetch-backup.ts'
 import type { BackupJson } from '../backups/stored/read-backups.ts'
 import type { Session } from '../../session/session.ts'
-import { snapshotFolder } from '../../session/snapshot/folder.ts'
 import { takeSnapshot } from '../../session/snapshot/take.ts'
 import type { Database } from './databases.ts'
 import { Prefixes, type PrefixJson } from './prefixes.ts'
@@ -25,7 +24,7 @@ export async function largestPrefixes(
   databases: readonly Database[],
 ): Promise<KeysJson> {
   const backup = newest !== undefined && showsPresent(newest, databases, Date.now()) ? newest : undefined
-  const folder = await mkdtemp(join(snapshotFolder(session.cluster), 'keys-'))
+  const folder = await mkdtemp(join(session.state.snapshotFolder(), 'keys-'))
   const file = join(folder, 'snapshot.db')
   try {
     await (backup === undefined ? takeSnapshot(session, file) : fetchBackup(session, backup, file))

@@ -76,7 +76,7 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
 
 /** These operations may be paused for long, or cannot be finished while an alarm is active. Restarts do not disturb them. */
 async function besideOperation(session: Session, seen: ObservedState): Promise<ClusterChange> {
-  const unfinished = await recordedOperation(session.cluster, seen)
+  const unfinished = await recordedOperation(session.state, seen)
   const beside = unfinished && (await certificatesBeside(unfinished))
   refuse(session, checkUnfinished(unfinished, beside?.operation, seen))
   return { ...beside, may: 'restart', isCertain: true, withoutUnreachable: true }

@@ -1,5 +1,4 @@
 import { DeployError } from '../../base/errors.ts'
-import { openPki } from '../../pki/open.ts'
 import { daysLeft, isDue } from '../../pki/reissue.ts'
 import { compareDeliveries, notRevoked } from '../clients/delivery/compare.ts'
 import { readDeliveries, type DeliveryReading, type MachineContext } from '../clients/delivery/read.ts'
@@ -9,8 +8,8 @@ export { machineContext } from '../clients/delivery/read.ts'
 
 /** Reads the client certificates on their machines, and compares them with `pki/` if this controller has it. */
 export async function deliveriesStatus(context: MachineContext): Promise<DeliveryStatus[]> {
-  const { pki, name, deliveries = [] } = context.cluster
-  const store = await openPki(pki.dir, name).catch(() => undefined)
+  const { deliveries = [] } = context.cluster
+  const store = await context.state.openPki().catch(() => undefined)
   const hurried = notRevoked(deliveries, store).map(({ machine, ...delivery }) => {
     const timeouts = { ...machine.timeouts, commandMs: Math.min(longestMs, machine.timeouts.commandMs) }
     return { ...delivery, machine: { ...machine, timeouts } }

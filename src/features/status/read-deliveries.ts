@@ -7,21 +7,23 @@ import type { DeliveryStatus } from './model.ts'
 type Read = DeliveryStatus[] | undefined
 
 /** Returns undefined, and loads no code, if no client of the inventory has `deliver`. */
-export async function deliveriesOf(session: Pick<Session, 'cluster' | 'connections'> & Connecting): Promise<Read> {
+export async function deliveriesOf(
+  session: Pick<Session, 'cluster' | 'state' | 'connections'> & Connecting,
+): Promise<Read> {
   if (!delivers(session.cluster)) return undefined
   const { deliveriesStatus, machineContext } = await import('./deliveries.ts')
   return deliveriesStatus(machineContext(session))
 }
 
 /** For `--watch`: each reading needs a login to every machine, so it is repeated only once a minute, and in the background. */
-export function watchDeliveries({ cluster, reconnect }: HostOutputSession, signal: AbortSignal) {
+export function watchDeliveries({ cluster, state, reconnect }: HostOutputSession, signal: AbortSignal) {
   let last: Promise<Read> | undefined
   let dueMs = 0
   const read = async (connections: Session['connections']): Promise<Read> => {
     const { deliveriesStatus } = await import('./deliveries.ts')
     const connect = async (machines: { name: string }[]) =>
       new Map(await Promise.all(machines.map(async ({ name }) => [name, await reconnect(name)] as const)))
-    return deliveriesStatus({ cluster, connections, connect, signal, emit: () => {} })
+    return deliveriesStatus({ cluster, state, connections, connect, signal, emit: () => {} })
   }
   return async (connections: Session['connections']): Promise<Read> => {
     if (!delivers(cluster) || performance.now() < dueMs) return last

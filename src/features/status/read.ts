@@ -1,10 +1,8 @@
 import { shellFile } from '../../base/shell-file.ts'
-import { readOperation } from '../../engine/operation.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { starterText } from '../../etcd/found/member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { clientUrls } from '../../etcd/urls.ts'
-import { openPki } from '../../pki/open.ts'
 import type { EndedMember } from '../../pki/state.ts'
 import { askCluster, memberToAsk, type AskedSeen } from '../../observe/ask-cluster.ts'
 import { seeDrift, standingOf, type DriftSeen, type OperationProgress } from './drift.ts'
@@ -15,7 +13,7 @@ import { checkRevoked } from '../../preflight/certificate-validity.ts'
 import { lostQuorumProblems } from '../../preflight/lost-host.ts'
 import { memberRemarks } from '../../preflight/remarks.ts'
 import { seeHosts, type SeeContext } from '../../observe/hosts.ts'
-import { hasEndedElsewhere, recordPath, unfinishedOperation } from '../../preflight/operation/unfinished.ts'
+import { hasEndedElsewhere, unfinishedOperation } from '../../preflight/operation/unfinished.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { upgradeProbe } from '../../observe/probe/upgrade.ts'
 import { seeMembers } from '../adoption/found/see-members.ts'
@@ -35,23 +33,24 @@ import { backupsOn, readBackupHosts } from '../backups/stored/read-backups.ts'
 import { seeEnded } from '../../session/forget-ended.ts'
 import type { RevealSecret, NodeName } from '../../inventory/model.ts'
 import { isHealthy } from '../../observe/members.ts'
+import type { StoredState } from '../../state/state.ts'
 
 /**
  * Reads the hosts and the ports of all members in parallel, then asks one healthy member for cluster-wide data. It changes nothing. With
  * `reveal`, it also connects to the hosts of members of removed clusters, which may no longer be in the inventory.
  */
 export async function readStatus(
-  session: SeeContext & { reveal?: RevealSecret },
+  session: SeeContext & { state: StoredState; reveal?: RevealSecret },
   readDeliveries?: () => Promise<StatusReading['deliveries']>,
 ): Promise<StatusReading> {
   const { emit, signal, reveal } = session
   const { default: playbook } = await import('../../../playbooks/up.ts')
-  const pki = await openPki(session.cluster.pki.dir, session.cluster.name).catch(() => undefined)
+  const pki = await session.state.openPki().catch(() => undefined)
   const ended = endedMembersOf(session.cluster, pki)
   const [{ cluster, seen: first }, wire, operation, deliveries] = await Promise.all([
     seeMembers(session),
     seeWires(session, pki?.leaf(adminName, 'client')),
-    readOperation(recordPath(session.cluster)),
+    session.state.record.read(),
     readDeliveries?.(),
   ])
   // Returned hosts may have a leader of their own, beside which the present members would look outdated. They count as ended members.
@@ -69,7 +68,7 @@ export async function readStatus(
   // The stage of an upgrade depends on data that only the upgrade probe reads.
   const seen = known?.running.upgrades === true ? await seeHosts(context, [upgradeProbe]) : first
   const options = { cluster, emit, signal, may: 'form' as const, recorded: operation, ...own, ...known?.running }
-  const provider = new EtcdProvider(options)
+  const provider = new EtcdProvider(options, session.state)
   if (pki !== undefined) await provider.open()
   const progress = known === undefined ? undefined : await progressIn(provider, known, seen)
   const [asked, journals, rejected, backupHosts, endedStates, drift, live] = await Promise.all([

@@ -19,6 +19,7 @@ import { onInterrupt } from '../../session/interrupt.ts'
 import { givenFlags, type CommonOptions } from '../../session/options.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { wordFailure } from '../../session/print-error.ts'
+import { openState } from '../../state/state.ts'
 
 /** More parallel logins would only slow each other down, because they use the CPU of the controller. */
 const clustersAtOnce = 8
@@ -67,7 +68,7 @@ async function statusIn(file: string, connecting: Omit<Connecting, 'emit'>, emit
   const emit = ofCluster(cluster, emitAll)
   const connections = await connectToAll(cluster, undefined, { ...connecting, emit })
   try {
-    const context = { cluster, connections, emit, signal }
+    const context = { cluster, state: openState(cluster), connections, emit, signal }
     const reading = await readStatus(context, () => deliveriesOf({ ...connecting, ...context }))
     return statusOf(await deepened(context, connecting.options, reading))
   } finally {

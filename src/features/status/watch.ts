@@ -23,7 +23,7 @@ export interface WatchOptions extends CommonOptions {
 export async function watchStatus(options: WatchOptions): Promise<number> {
   const everyMs = interval(options.watch)
   const watch = async (session: HostOutputSession): Promise<number> => {
-    const { cluster, connections, signal: interrupted, reconnect, write } = session
+    const { cluster, state, connections, signal: interrupted, reconnect, write } = session
     const over = new AbortController()
     const signal = AbortSignal.any([interrupted, over.signal])
     const show = await openView(options, everyMs, write)
@@ -32,7 +32,7 @@ export async function watchStatus(options: WatchOptions): Promise<number> {
     try {
       while (!signal.aborted) {
         const begunMs = performance.now()
-        const context = { cluster, connections: kept.now(), emit: () => {}, signal }
+        const context = { cluster, state, connections: kept.now(), emit: () => {}, signal }
         const reading = await readStatus(context, () => deliveries(context.connections))
         for (const [name, seen] of reading.seen.hosts)
           kept.report(name, seen.kind === 'unreachable' ? seen.error : undefined)

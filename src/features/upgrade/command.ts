@@ -52,7 +52,7 @@ export function upgrade(release: string | undefined, options: OperationOptions):
 async function clusterAt(session: Session, release: string): Promise<Cluster> {
   const { cluster } = await withRelease(session, release).catch((error: unknown) => {
     const [from, to] = [session.cluster.version, parseVersion(release)]
-    if (to !== undefined) refuse(session, checkPath(from, to, savedSnapshot(session.cluster, { from, to })))
+    if (to !== undefined) refuse(session, checkPath(from, to, savedSnapshot(session, { from, to })))
     throw error
   })
   return cluster
@@ -193,7 +193,7 @@ async function checkBegin(
   for (const message of cluster.warnings) emit({ type: 'warning', message })
   const problems = await firstProblems([
     () => [
-      ...checkUpgrade(cluster, seen, savedSnapshot(cluster, way)),
+      ...checkUpgrade(cluster, seen, savedSnapshot(wanted, way)),
       ...(isNamed ? [] : checkOutdated(cluster, seen)),
     ],
     () => checkV2Keys(wanted, way, seen),

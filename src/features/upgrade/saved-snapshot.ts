@@ -3,13 +3,12 @@ import { join } from 'node:path'
 import { snapshotStatus } from '../../etcd/snapshot-status.ts'
 import { atLeast, minorSeries, sameSeries } from '../../etcd/versions.ts'
 import type { UpgradePath } from '../../desired/upgrade-path.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { snapshotFolder } from '../../session/snapshot/folder.ts'
+import type { Session } from '../../session/session.ts'
 
 /** If only a restore leads back to a release, finds the newest valid snapshot that a command has saved of its minor version. */
-export function savedSnapshot(cluster: Cluster, { from, to }: UpgradePath): string | undefined {
+export function savedSnapshot({ cluster, state }: Session, { from, to }: UpgradePath): string | undefined {
   if (atLeast(to, '3.5') || atLeast(to, minorSeries(from))) return undefined
-  const folder = snapshotFolder(cluster)
+  const folder = state.snapshotFolder()
   const names = readdirSync(folder).filter(
     (name) => /^(.+)-\d{4}-\d\d-\d\dT[\d-]+Z\.db$/.exec(name)?.[1] === cluster.name,
   )

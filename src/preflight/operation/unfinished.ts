@@ -1,20 +1,14 @@
-import { dirname, join } from 'node:path'
-
-import { readOperation, removeOperation, type OperationRecord } from '../../engine/operation.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { DeployError, exitCode } from '../../base/errors.ts'
-import type { Cluster, NodeName } from '../../inventory/model.ts'
+import type { NodeName } from '../../inventory/model.ts'
 import type { Move } from '../../inventory/move.ts'
 import { formsNewCluster, operationNames } from '../../engine/operation-names.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { StoredState } from '../../state/state.ts'
 
 /** The refusal because of an operation record. The run that has written it may still be running. */
 export class OperationUnfinished extends DeployError {}
-
-/** The controller's operation record, beside the inventory, so that every controller with the inventory finds it. */
-export function recordPath(cluster: Cluster): string {
-  return join(dirname(cluster.file), '.etcd-deploy', `${cluster.name}.operation.json`)
-}
 
 /** The unfinished operation that the hosts or the controller have recorded. */
 export function unfinishedOperation(
@@ -34,9 +28,9 @@ export function hasEndedElsewhere({ hosts }: ObservedState, local: OperationReco
 }
 
 /** The same, but reads the controller's record first. */
-export async function recordedOperation(cluster: Cluster, seen: ObservedState): Promise<OperationRecord | undefined> {
-  const local = await readOperation(recordPath(cluster))
-  if (hasEndedElsewhere(seen, local)) await removeOperation(recordPath(cluster))
+export async function recordedOperation(state: StoredState, seen: ObservedState): Promise<OperationRecord | undefined> {
+  const local = await state.record.read()
+  if (hasEndedElsewhere(seen, local)) await state.record.remove()
   return unfinishedOperation(seen, local)
 }
 

@@ -37,7 +37,7 @@ export async function abortOperation(
   try {
     const signal = AbortSignal.any([session.signal, locks.lost])
     const seen = await seeHosts({ ...session, signal }, probes)
-    const operation = await recordedOperation(cluster, seen)
+    const operation = await recordedOperation(session.state, seen)
     if (operation === undefined) {
       emit({ type: 'note', message: `no ${name} is unfinished, so there is nothing to cancel` })
       return exitCode.done
@@ -53,7 +53,7 @@ export async function abortOperation(
     await undo(operation)
     const suspended = replaced?.(operation)
     const cancelled = { ...operation, ...(suspended && { suspended }) }
-    await withdrawIntent(intentOf(cluster, cancelled), { ...context, signal })
+    await withdrawIntent(intentOf(session, cancelled), { ...context, signal })
     emit({ type: 'note', message: `${name} is cancelled; it had not changed any member` })
     noteSuspended(session, cancelled)
     warnOfCopies(session, operation)

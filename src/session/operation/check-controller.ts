@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 
 import { ClusterPki } from '../../desired/cluster-pki.ts'
 import { bringBinaries } from '../../desired/fetch-binaries.ts'
@@ -8,12 +8,9 @@ import type { Cluster } from '../../inventory/model.ts'
 import { areAllHealthy } from '../../observe/all-healthy.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
 import type { PkiStore } from '../../pki/store.ts'
-import { recordPath } from '../../preflight/operation/unfinished.ts'
 import { refuseUnwritable } from '../../pki/writable.ts'
 import { confirmOlderFiles } from '../ask-before-older-files.ts'
-import { pkiPassphrase } from '../secrets.ts'
 import type { Session } from '../session.ts'
 import { inputsOf, readBackupSecrets } from '../step-inputs.ts'
 import { knownOperation } from './registry.ts'
@@ -38,10 +35,10 @@ export async function checkController(
   { leadsTo, pki = false, clientFiles = false, backupSecrets = false }: Needs = {},
 ): Promise<void> {
   const { cluster } = session
-  refuseUnwritable(dirname(recordPath(cluster)), 'its operation record')
+  session.state.record.refuseUnwritable('its operation record')
   if (backupSecrets) await readBackupSecrets(session)
   if (leadsTo === undefined && !pki && !clientFiles) return
-  const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+  const store = await session.state.openPkiToSign()
   // The run refuses a missing pki/, or creates it before its first change.
   if (store !== undefined) {
     const issues = leadsTo !== undefined && (await hasDue(session, store, leadsTo, seen))
@@ -62,9 +59,9 @@ export async function checkController(
 }
 
 /** Also throws if the CA or the clocks allow no valid certificate. A repair does not wait for those of clients. */
-async function hasDue({ emit }: Session, store: PkiStore, all: Cluster, seen: ObservedState): Promise<boolean> {
+async function hasDue({ state, emit }: Session, store: PkiStore, all: Cluster, seen: ObservedState): Promise<boolean> {
   const cluster = areAllHealthy(all, seen) ? all : { ...all, tls: { ...all.tls, clients: {} } }
-  return (await new ClusterPki({ cluster, emit }).toBeMade(store, hostsOf(cluster, seen))).length > 0
+  return (await new ClusterPki({ cluster, state, emit }).toBeMade(store, hostsOf(cluster, seen))).length > 0
 }
 
 function lacksClientLeaf(store: PkiStore): boolean {

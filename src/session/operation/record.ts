@@ -1,10 +1,9 @@
 import { hostname } from 'node:os'
 
 import type { Intent } from '../../engine/intent.ts'
-import { readOperation, type OperationRecord } from '../../engine/operation.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
 import { layoutOf } from '../../etcd/layout.ts'
-import type { Cluster, NodeName, SshTarget } from '../../inventory/model.ts'
-import { recordPath } from '../../preflight/operation/unfinished.ts'
+import type { NodeName, SshTarget } from '../../inventory/model.ts'
 import { operationNames } from '../../engine/operation-names.ts'
 import type { Session } from '../session.ts'
 import { movesRecorded, reachedAt } from './recorded-places.ts'
@@ -31,8 +30,11 @@ export function suspendRotation(other: OperationRecord): OperationRecord | 'in t
 }
 
 /** Returns the old and the new SSH addresses of hosts that an unfinished or suspended `change-ip` moves. */
-export async function reachedAmid(cluster: Cluster): Promise<Map<NodeName, readonly SshTarget[]>> {
-  const recorded = await readOperation(recordPath(cluster))
+export async function reachedAmid({
+  cluster,
+  state,
+}: Pick<Session, 'cluster' | 'state'>): Promise<Map<NodeName, readonly SshTarget[]>> {
+  const recorded = await state.record.read()
   const moving = recorded?.suspended ?? recorded
   return reachedAt(cluster, moving?.name === operationNames.changeIp ? movesRecorded(moving) : [])
 }
@@ -42,6 +44,6 @@ export function noteSuspended({ emit }: Pick<Session, 'emit'>, { suspended }: Op
   emit({ type: 'note', message: `${suspended.name} is still unfinished; resume it with: ${suspended.finish}` })
 }
 
-export function intentOf(cluster: Cluster, operation: OperationRecord): Intent {
-  return { operation, localPath: recordPath(cluster), hostPath: layoutOf(cluster).operation }
+export function intentOf({ cluster, state }: Session, operation: OperationRecord): Intent {
+  return { operation, local: state.record, hostPath: layoutOf(cluster).operation }
 }

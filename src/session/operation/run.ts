@@ -1,15 +1,14 @@
 import type { OperationStep } from '../../engine/events.ts'
 import type { Intent } from '../../engine/intent.ts'
-import { writeOperation, type OperationRecord } from '../../engine/operation.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { Outcome } from '../../engine/run-context.ts'
 import { exitCode, refusedError, type ExitCode } from '../../base/errors.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { ObservedState } from '../../observe/state.ts'
-import { openPki } from '../../pki/open.ts'
 import { checkEndedMembers } from '../../preflight/ended-members.ts'
-import { recordedOperation, recordPath, checkUnfinished, abortLine } from '../../preflight/operation/unfinished.ts'
+import { recordedOperation, checkUnfinished, abortLine } from '../../preflight/operation/unfinished.ts'
 import { abortOperation, type AbortOptions, type Cancellation } from './abort.ts'
 import { checkController, type Needs } from './check-controller.ts'
 import { intentOf, noteSuspended, type PauseOptions } from './record.ts'
@@ -112,7 +111,7 @@ export async function runOperation(
   const { cluster = session.cluster, open } = edited ?? {}
   const about: RunAbout = {
     may: 'change',
-    intent: { ...intentOf(session.cluster, record), ...(open && { stays: true as const }) },
+    intent: { ...intentOf(session, record), ...(open && { stays: true as const }) },
     pauses: options.pause === false ? 'all' : options.continue === true ? 'next' : undefined,
   }
   const now = { ...session, cluster }
@@ -150,7 +149,7 @@ async function keepFirst(session: Session, plan: Plan, record: OperationRecord, 
   // Without an edit, the engine writes the record when it has the locks.
   if (plan.editInventory === undefined) return
   report('record')
-  await writeOperation(recordPath(session.cluster), record)
+  await session.state.record.write(record)
   report('inventory')
 }
 
@@ -160,7 +159,7 @@ async function findRecords(
   seen: ObservedState,
 ): Promise<Pick<Found, 'own' | 'suspended'>> {
   const { cluster } = session
-  const record = await recordedOperation(cluster, seen)
+  const record = await recordedOperation(session.state, seen)
   if (record === undefined) return { own: undefined, suspended: undefined }
   if (record.name === name) {
     refuse(session, checkUnfinished(record, isMeant?.(record) === false ? undefined : name, seen))
@@ -170,7 +169,7 @@ async function findRecords(
   const suspended = suspend?.(record, seen) ?? 'in the way'
   if (suspended === 'in the way') {
     // The record may be from a host that has missed the end of its cluster.
-    refuse(session, checkEndedMembers(seen, await openPki(cluster.pki.dir, cluster.name)))
+    refuse(session, checkEndedMembers(seen, await session.state.openPki()))
     refuse(session, checkUnfinished(record, undefined, seen))
   }
   return { own: undefined, suspended: typeof suspended === 'string' ? undefined : suspended }

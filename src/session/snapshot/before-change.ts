@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { hasQuorum } from '../../observe/members.ts'
 import { seeHosts } from '../../observe/hosts.ts'
 import { reachedHosts } from '../../observe/state.ts'
-import { snapshotFolder } from './folder.ts'
 import { takeSnapshot } from './take.ts'
 import type { Session } from '../session.ts'
 
@@ -22,6 +21,7 @@ export async function snapshotBeforeChange(
     return
   }
   const time = new Date().toISOString().replaceAll(/[:.]/g, '-')
-  const { file } = await takeSnapshot(session, join(snapshotFolder(cluster), `${cluster.name}-${time}.db`), without)
+  const path = join(session.state.snapshotFolder(), `${cluster.name}-${time}.db`)
+  const { file } = await takeSnapshot(session, path, without)
   emit({ type: 'note', message: `snapshot saved: ${file}` })
 }

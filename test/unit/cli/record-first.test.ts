@@ -6,12 +6,12 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { changeIp } from '../../../src/features/addresses/command.ts'
 import { memberReplace } from '../../../src/features/members/replace.ts'
 import { upgrade } from '../../../src/features/upgrade/command.ts'
-import { readOperation } from '../../../src/engine/operation.ts'
 import { connectAll } from '../../../src/host/connect.ts'
 import { loadInventory } from '../../../src/inventory/load.ts'
 import { upgradeProbe } from '../../../src/observe/probe/upgrade.ts'
 import { FakeCluster } from './fake-cluster.ts'
 import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
+import { readOperation } from '../../../src/state/record-file.ts'
 
 vi.mock('../../../src/host/connect.ts')
 

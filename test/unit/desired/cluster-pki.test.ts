@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createPki } from '../../../src/pki/open.ts'
 import { ClusterPki } from '../../../src/desired/cluster-pki.ts'
 import { cluster, host } from '../observe/samples.ts'
+import { openState } from '../../../src/state/state.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
 const seen = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)] as const)) }
@@ -20,7 +21,7 @@ afterEach(() => rmSync(folder, { recursive: true }))
 async function storeOf({ caDaysAgo, endsInDays }: { caDaysAgo: number; endsInDays: number }) {
   const made = new Date(Date.now() - caDaysAgo * dayMs)
   const store = await createPki(folder, of.name, { ...of.tls, caYears: 1 }, made)
-  const pki = new ClusterPki({ cluster: of, emit: () => {} })
+  const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} })
   const wanted = pki.due(store, seen)
   const notBefore = new Date(Date.now() - 2 * dayMs)
   const issued = wanted.map((request) => ({ ...request, notBefore, days: 2 + endsInDays }))
@@ -58,6 +59,6 @@ test('up replaces a revoked certificate of a member, with which it could not con
   const revocation = { serial, revokedAt: new Date().toISOString(), reason: 'unspecified' as const }
   await store.revoke([revocation], { thisUpdate: new Date(), nextUpdate: new Date(Date.now() + dayMs) })
   expect(pki.due(store, seen)).toEqual([])
-  const up = new ClusterPki({ cluster: of, emit: () => {}, replacesRevoked: true })
+  const up = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, replacesRevoked: true })
   expect(up.due(store, seen).map(({ name, kind }) => `${name} ${kind}`)).toEqual(['node2 peer'])
 })

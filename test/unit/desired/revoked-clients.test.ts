@@ -8,6 +8,7 @@ import { ClusterPki } from '../../../src/desired/cluster-pki.ts'
 import type { ObservedState } from '../../../src/observe/state.ts'
 import { isClientRevoked } from '../../../src/desired/revoked-clients.ts'
 import { cluster, host } from '../observe/samples.ts'
+import { openState } from '../../../src/state/state.ts'
 
 const app = { name: 'app', kind: 'client' } as const
 let of: Cluster
@@ -19,7 +20,7 @@ beforeEach(async () => {
   const inventory = cluster({ tls: { mode: 'mutual', clients: { app: { cn: 'app' }, other: { cn: 'other' } } } })
   of = { ...inventory, pki: { ...inventory.pki, dir: folder } }
   seen = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
-  store = await new ClusterPki({ cluster: of, emit: () => {} }).write(undefined, seen, {
+  store = await new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).write(undefined, seen, {
     kind: 'bootstrap',
     token: 't',
   })
@@ -30,7 +31,7 @@ test('a renewal skips revoked clients', async () => {
   await revokeNewest('app')
   expect(isClientRevoked(store, app)).toBe(true)
   const renewal = { kinds: new Set(['client'] as const) }
-  const pki = new ClusterPki({ cluster: of, emit: () => {}, renewal })
+  const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, renewal })
   const due = pki.due((await pki.open()) ?? store, seen)
   expect(due.map(({ name }) => name)).toEqual(['admin', 'other'])
 })
@@ -42,7 +43,7 @@ test('a new CA issues no certificate for a revoked client', async () => {
   await store.issueFrom(to)
   await store.trustOnly([to])
   expect(from).not.toBe(to)
-  const due = new ClusterPki({ cluster: of, emit: () => {} }).due(store, seen)
+  const due = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).due(store, seen)
   expect(due.map(({ name, kind }) => `${name} ${kind}`)).toContain('other client')
   expect(due.map(({ name }) => name)).not.toContain('app')
 })

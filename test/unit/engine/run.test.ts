@@ -5,13 +5,14 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
 import type { RunEvent } from '../../../src/engine/events.ts'
-import { parseOperation, readOperation, type OperationRecord } from '../../../src/engine/operation.ts'
+import { parseOperation, type OperationRecord } from '../../../src/engine/operation.ts'
 import type { Change, Stage, Step, Provider } from '../../../src/engine/playbook.ts'
 import { recordPause } from '../../../src/engine/intent.ts'
 import { converge } from '../../../src/engine/run.ts'
 import type { RunContext } from '../../../src/engine/run-context.ts'
 import { DeployError, exitCode } from '../../../src/base/errors.ts'
 import type { Host, RunOptions, Script } from '../../../src/host/host.ts'
+import { readOperation, recordFile } from '../../../src/state/record-file.ts'
 
 // A small rotation: two stages with a pause between them. The state of a host is the words that it holds.
 type ObservedState = ReadonlyMap<string, readonly string[]>
@@ -258,7 +259,7 @@ function context(
     timeoutMs: () => 1000,
     allowDowntime: given.allowDowntime === true,
     ...(given.pauses && { pauses: given.pauses }),
-    ...(operation && { intent: { operation, localPath: recordPath(), hostPath: '/record' } }),
+    ...(operation && { intent: { operation, local: recordFile(recordPath()), hostPath: '/record' } }),
     changed: new Set(),
     restarted: new Set(),
   }

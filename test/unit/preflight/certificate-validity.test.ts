@@ -8,6 +8,7 @@ import { ClusterPki } from '../../../src/desired/cluster-pki.ts'
 import type { ObservedState } from '../../../src/observe/state.ts'
 import { expiredCaProblems, validityProblems } from '../../../src/preflight/certificate-validity.ts'
 import { away, cluster, host } from '../observe/samples.ts'
+import { openState } from '../../../src/state/state.ts'
 
 const minuteMs = 60_000
 let folder: string
@@ -24,7 +25,7 @@ beforeAll(async () => {
 async function made(name: string, tls: Record<string, unknown>): Promise<{ of: Cluster; store: PkiStore }> {
   const inventory = cluster({ cluster: name, tls: { mode: 'mutual', ...tls } })
   const of = { ...inventory, pki: { ...inventory.pki, dir: folder } }
-  const pki = new ClusterPki({ cluster: of, emit: () => {} })
+  const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} })
   return { of, store: await pki.write(undefined, seen(of, {}), { kind: 'bootstrap', token: 't' }) }
 }
 
@@ -67,7 +68,7 @@ test('issues no certificate if a clock is before the start of the CA', async () 
   const { of, store } = await made('behind', {})
   const behind = seen(of, { node2: 48 * 60 * minuteMs })
   const renewal = { kinds: new Set(['server', 'peer', 'client'] as const) }
-  const pki = new ClusterPki({ cluster: of, emit: () => {}, renewal })
+  const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, renewal })
   const renewed = pki.write(await pki.open(), behind, { kind: 'bootstrap', token: 't' })
   await expect(renewed).rejects.toMatchObject({
     host: 'node2',

@@ -15,6 +15,7 @@ import type { HostSeen } from '../../../src/observe/state.ts'
 import { leafRequest, notBefore } from '../pki/samples.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 import { errorsOf } from '../errors-of.ts'
+import { openState } from '../../../src/state/state.ts'
 
 let dir: string
 let store: PkiStore
@@ -86,7 +87,13 @@ function session() {
   const notes: string[] = []
   const emit = (event: RunEvent) => void ('message' in event && notes.push(event.message))
   const all = { ...of, pki: { dir } }
-  return { notes, cluster: all, emit, signal: new AbortController().signal } as unknown as Session & { notes: string[] }
+  return {
+    notes,
+    cluster: all,
+    state: openState(all),
+    emit,
+    signal: new AbortController().signal,
+  } as unknown as Session & { notes: string[] }
 }
 
 test('forgets only the host with the given address if it no longer exists', async () => {

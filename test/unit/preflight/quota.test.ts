@@ -6,6 +6,7 @@ import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 import { errorsOf } from '../errors-of.ts'
+import { openState } from '../../../src/state/state.ts'
 
 const MiB = 2 ** 20
 const withQuota = (quota?: string | number): Cluster =>
@@ -113,7 +114,10 @@ test.each([
   ['change', true],
 ] as const)('a command that may %s members: a quota below the size is refused: %s', (may, isRefused) => {
   const of = withQuota('100MiB')
-  const provider = new EtcdProvider({ cluster: of, emit: () => {}, signal: new AbortController().signal, may })
+  const provider = new EtcdProvider(
+    { cluster: of, emit: () => {}, signal: new AbortController().signal, may },
+    openState(of),
+  )
   const messages = provider.check(seen(of, 150, 1024)).map(({ error }) => error.message)
   expect(messages.some((message) => message.startsWith('the database has'))).toBe(isRefused)
 })

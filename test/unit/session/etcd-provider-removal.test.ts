@@ -10,6 +10,7 @@ import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
 import type { ProviderOptions } from '../../../src/session/cluster-change.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
+import { openState } from '../../../src/state/state.ts'
 
 const dir = join(mkdtempSync(join(tmpdir(), 'removal-')), 'pki')
 const of: Cluster = { ...cluster({ binaries: { installed: '/usr/bin' } }), pki: { dir } }
@@ -38,7 +39,10 @@ function seen(members = memberEntries(of), hosts: Record<string, HostSeen> = {})
 
 async function providerOf(options: Partial<ProviderOptions>): Promise<EtcdProvider> {
   const { signal } = new AbortController()
-  const provider = new EtcdProvider({ cluster: rest, emit: () => {}, signal, may: 'change', ...options })
+  const provider = new EtcdProvider(
+    { cluster: rest, emit: () => {}, signal, may: 'change', ...options },
+    openState(rest),
+  )
   await provider.open()
   return provider
 }

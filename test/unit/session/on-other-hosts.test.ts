@@ -8,6 +8,7 @@ import type { FileSeen, HostSeen, ObservedState, ReachedHost } from '../../../sr
 import type { ProviderOptions } from '../../../src/session/cluster-change.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
+import { openState } from '../../../src/state/state.ts'
 
 const dir = join(mkdtempSync(join(tmpdir(), 'on-others-')), 'pki')
 const of: Cluster = { ...cluster({ binaries: { installed: '/usr/bin' } }), pki: { dir } }
@@ -31,7 +32,7 @@ function seen(hosts: Record<string, HostSeen>): ObservedState {
 
 async function providerOf(options: Partial<ProviderOptions>): Promise<EtcdProvider> {
   const { signal } = new AbortController()
-  const provider = new EtcdProvider({ cluster: of, emit: () => {}, signal, may: 'change', ...options })
+  const provider = new EtcdProvider({ cluster: of, emit: () => {}, signal, may: 'change', ...options }, openState(of))
   await provider.open()
   return provider
 }

@@ -52,15 +52,18 @@ test('a command can connect to other addresses than those in the inventory, also
   }
   const first = `root@127.0.0.1:${node1.target.port}`
   expect(await found()).toEqual({ node1: first, node2: 'unreachable' })
-  const reachAlso: EventSessionOptions['reachAlso'] = async ({ nodes }) =>
+  const reachAlso: EventSessionOptions['reachAlso'] = async ({ cluster: { nodes } }) =>
     new Map(
       nodes
         .filter(({ name }) => name === 'node2')
         .map(({ name, ssh }) => [name, [{ ...ssh, host: '127.0.0.9', port: moved.target.port }, ssh]]),
     )
   expect(await found(reachAlso)).toEqual({ node1: first, node2: `root@127.0.0.9:${moved.target.port}` })
-  const removed: EventSessionOptions['reachAlso'] = async ({ nodes: [{ ssh } = expect.fail()] }) =>
-    new Map([['node3', [{ ...ssh, host: '127.0.0.9', port: moved.target.port }]]])
+  const removed: EventSessionOptions['reachAlso'] = async ({
+    cluster: {
+      nodes: [{ ssh } = expect.fail()],
+    },
+  }) => new Map([['node3', [{ ...ssh, host: '127.0.0.9', port: moved.target.port }]]])
   expect(await found(removed)).toEqual({
     node1: first,
     node2: 'unreachable',

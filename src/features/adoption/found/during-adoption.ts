@@ -3,9 +3,7 @@ import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { searchEtcd } from '../../../observe/found/search.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { openPki } from '../../../pki/open.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { pkiPassphrase } from '../../../session/secrets.ts'
 import type { Session } from '../../../session/session.ts'
 import { importCertificates } from './import-certificates.ts'
 import { seeMembers } from './see-members.ts'
@@ -27,8 +25,7 @@ export type ConfirmFound = (found: FoundMembers) => Promise<void>
  */
 export async function duringAdoption(session: Session, confirm?: ConfirmFound): Promise<Session> {
   const { cluster } = session
-  const passphrase = pkiPassphrase(session)
-  const store = await openPki(cluster.pki.dir, cluster.name, passphrase)
+  const store = await session.state.openPkiToSign()
   const mayBeFound = store === undefined || cluster.tls.mode === 'off' || store.issued.some(({ adopted }) => adopted)
   if (!mayBeFound) return session
   const { cluster: withFound, seen } = await seeMembers(session)

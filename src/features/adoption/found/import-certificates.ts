@@ -11,9 +11,8 @@ import type { KeyPair } from '../../../pki/ca.ts'
 import { matchesKey, type Certificate } from '../../../pki/certificate.ts'
 import { readForeignKey } from '../../../pki/foreign-key.ts'
 import { keyPem } from '../../../pki/keys.ts'
-import { createAdoptedPki, createPki, type AdoptedPki } from '../../../pki/open.ts'
+import type { AdoptedPki } from '../../../pki/open.ts'
 import { Secret } from '../../../base/secret.ts'
-import { pkiPassphrase } from '../../../session/secrets.ts'
 import type { Session } from '../../../session/session.ts'
 
 export interface FoundCa {
@@ -49,7 +48,7 @@ export async function importCertificates(
   const formed = { clusterId, token: randomBytes(16).toString('hex'), formedAt: new Date().toISOString() }
   const found = foundCa(etcds)
   if (cluster.tls.mode === 'off' || found === undefined) {
-    const store = await createPki(cluster.pki.dir, cluster.name, cluster.tls, new Date(), pkiPassphrase(session))
+    const store = await session.state.createPki(cluster.tls, new Date())
     await store.rememberFormed({ ...formed, formedAt: new Date() })
     return
   }
@@ -65,7 +64,7 @@ export async function importCertificates(
     formed,
     revoked: revocationsOf(etcds.values()),
   }
-  await createAdoptedPki(cluster.pki.dir, cluster.name, cluster.tls, pki, pkiPassphrase(session))
+  await session.state.adoptPki(cluster.tls, pki)
 }
 
 async function leavesOf(session: Session, name: NodeName, etcd: FoundEtcd): Promise<AdoptedPki['leaves']> {

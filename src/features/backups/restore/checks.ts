@@ -15,7 +15,6 @@ import { checkSnapshotFits, type SnapshotFacts } from '../../../preflight/data/s
 import { memberFolders, without } from '../../../steps/host-change.ts'
 import { refuseUnwritable } from '../../../pki/writable.ts'
 import { clusterProblems } from '../../../session/cluster-problems.ts'
-import { pkiPassphrase, provePassphrase } from '../../../session/secrets.ts'
 import type { Session } from '../../../session/session.ts'
 import { hasBackupSecrets } from '../../../session/step-inputs.ts'
 import { binariesForRestore } from './binaries.ts'
@@ -32,7 +31,7 @@ export async function checkRestore(
 ): Promise<Problem[]> {
   const { cluster, emit, signal } = session
   const seen = await seeWithPeers(session)
-  const pki = new ClusterPki({ cluster, emit, passphrase: pkiPassphrase(session), replacesRevoked: true })
+  const pki = new ClusterPki({ cluster, state: session.state, emit, replacesRevoked: true })
   const store = await pki.open()
   const restores = { ...snapshot, sha256: '', isProven: true }
   const facts = { cluster, store, isFormed: false, left: store?.left ?? [] }
@@ -44,7 +43,7 @@ export async function checkRestore(
     ...validityProblems(cluster, seen, store),
     ...(await thrownBy(async () => {
       const isSigning = (await pki.toBeMade(store, seen)).length > 0 || lacksCertificates(cluster, store)
-      if (isSigning && purpose === 'restore') await provePassphrase(session, store)
+      if (isSigning && purpose === 'restore') await session.state.provePassphrase(store)
     })),
     ...(await thrownBy(async () => refuseUnwritable(store?.folder ?? cluster.pki.dir, 'the new cluster'))),
   ]

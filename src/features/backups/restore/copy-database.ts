@@ -12,7 +12,6 @@ import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Session } from '../../../session/session.ts'
 import { createSnapshotFile } from '../../../session/snapshot/local-file.ts'
-import { snapshotFolder } from '../../../session/snapshot/folder.ts'
 
 /** Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an earlier copy. */
 export async function copyDatabase(
@@ -57,8 +56,8 @@ export function databaseOf(cluster: Cluster, name: NodeName): string {
   return `${clusterOn(cluster, name).paths.data}/member/snap/db`
 }
 
-export function copyPath(cluster: Cluster, clusterId: string, name: string): string {
-  return join(snapshotFolder(cluster), `${cluster.name}-${clusterId}-${name}.db`)
+export function copyPath({ cluster, state }: Session, clusterId: string, name: string): string {
+  return join(state.snapshotFolder(), `${cluster.name}-${clusterId}-${name}.db`)
 }
 
 const readUnused = shellFile(import.meta.url, './read-unused-database.sh')

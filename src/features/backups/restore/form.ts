@@ -7,7 +7,6 @@ import type { Outcome } from '../../../engine/run-context.ts'
 import { DeployError, DeployErrors, refusedError } from '../../../base/errors.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot-status.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import { openPki } from '../../../pki/open.ts'
 import { deliverIfAny } from '../../clients/delivery/if-any.ts'
 import { endMembers } from '../../../session/end-members.ts'
 import type { RunAbout } from '../../../session/operation/run.ts'
@@ -34,7 +33,6 @@ export async function formCluster(
   about: RunAbout,
   { snapshot, moreProblems }: Forming,
 ): Promise<Outcome<ObservedState>> {
-  const { cluster } = session
   const { intent } = about
   const { source, rescued, raise } = restorationOf(intent.operation)
   const data =
@@ -48,7 +46,7 @@ export async function formCluster(
   const { default: playbook } = await import('../../../../playbooks/up.ts')
   const running = { ...about, may: 'form', restores, intent: { ...intent, stays: true } } as const
   const outcome = await runStages(session, playbook.stages, options, running)
-  await (await openPki(cluster.pki.dir, cluster.name))?.rememberEtcdRevision(highestRevision(outcome.seen))
+  await (await session.state.openPki())?.rememberEtcdRevision(highestRevision(outcome.seen))
 
   const rejection = await withLocks(session, async (locked) => {
     const error = await proveWrites(locked, outcome.seen, data.alarms)
@@ -66,9 +64,8 @@ async function endEarlier(
   record: OperationRecord,
   moreProblems: Forming['moreProblems'],
 ): Promise<void> {
-  const { cluster } = session
   const { clusterId, gone } = restorationOf(record)
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await session.state.openPki()
   if (clusterId !== undefined && store?.formed?.clusterId === clusterId) {
     await endMembers(session, clusterId, { moreProblems, isRestoring: true })
     await store.close(new Date(), gone)

@@ -4,11 +4,9 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { reachedHosts, type FormedSeen, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
 import { isSameCa } from '../../../pki/certificate.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
-import { openPki } from '../../../pki/open.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { lackedRevocations } from '../../../preflight/crl-match.ts'
 import { certificatesIn, checkPkiMatch } from '../../../preflight/pki-match.ts'
-import { pkiPassphrase } from '../../../session/secrets.ts'
 import type { Situation } from './situation.ts'
 
 /** The newest copy of `pki/` may be lost with the controller. An older one is enough for a new cluster if it has a CA that the hosts trust. */
@@ -39,7 +37,7 @@ export function presentClusterId(
 /** Copies from the hosts to `pki/` what it lacks, before their files are removed. Otherwise revoked clients could connect again. */
 export async function updateOlderPki({ session, seen }: Situation): Promise<void> {
   const { cluster } = session
-  const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+  const store = await session.state.openPkiToSign()
   if (store === undefined) return
   const revocations = await lackedRevocations(cluster, seen, store)
   if (revocations.length > 0) await store.revoke(revocations, crlTimes(cluster, new Date()))

@@ -23,7 +23,7 @@ export async function recordOf(
   { name, finish, args: own }: Pick<OperationRecord, 'name' | 'finish' | 'args'>,
 ): Promise<OperationRecord> {
   const before = earlier ?? {
-    replaced: await recordedOperation(whole.cluster, found.seen),
+    replaced: await recordedOperation(whole.state, found.seen),
     ...(store === undefined && { hasNewCa: true }),
   }
   const args = { ...before, ...own, clusterId, gone, survivors, members: initialCluster(session.cluster) }

@@ -11,7 +11,6 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { ownershipOf } from '../../../observe/ownership.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
-import { openPki } from '../../../pki/open.ts'
 import type { RecordedMember } from '../../../pki/state.ts'
 import { checkQuota } from '../../../preflight/data/snapshot.ts'
 import { endMembers } from '../../../session/end-members.ts'
@@ -45,7 +44,7 @@ export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'r
     await stopMembers(session, seen)
     const copies: DataFile[] = []
     for (const name of served) {
-      const file = copyPath(cluster, attempt.clusterId, name)
+      const file = copyPath(session, attempt.clusterId, name)
       await copyDatabase(session, name, file)
       const status = snapshotStatus(file)
       copies.push({ label: name, file, sha256: status.sha256, revision: servedRevision(status) })
@@ -66,7 +65,7 @@ export async function endAbandoned(session: Session, gone: readonly RecordedMemb
   const { clusterId, token, peerUrls } = attempt
   const members = gone.filter((member) => peerUrls.includes(peerUrl(cluster, member)))
   // First, as the hosts no longer show the attempt afterwards.
-  await (await openPki(cluster.pki.dir, cluster.name))?.abandon({ clusterId, token, members }, new Date())
+  await (await session.state.openPki())?.abandon({ clusterId, token, members }, new Date())
   await endMembers(session, clusterId, { isRestoring: true })
 }
 

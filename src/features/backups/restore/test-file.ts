@@ -10,7 +10,6 @@ import { reachedHosts } from '../../../observe/state.ts'
 import { isRead } from '../../../preflight/data/snapshot.ts'
 import { testBeforeRestore, testRestore, type Tested } from '../stored/test-restore.ts'
 import type { Session } from '../../../session/session.ts'
-import { snapshotFolder } from '../../../session/snapshot/folder.ts'
 
 /**
  * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless the controller cannot
@@ -52,7 +51,7 @@ export async function withUpload<T>(
   const upload = ({ file, sizeBytes, sha256 }: SnapshotToRestore): Promise<T> =>
     test({ host, upload: { kind: 'file', path: file, size: sizeBytes, sha256 } })
   if (snapshot.isProven) return upload(snapshot)
-  const complete = join(snapshotFolder(session.cluster), `test-${randomBytes(4).toString('hex')}.db`)
+  const complete = join(session.state.snapshotFolder(), `test-${randomBytes(4).toString('hex')}.db`)
   try {
     return await upload(copyWithChecksum(snapshot, complete))
   } finally {

@@ -14,7 +14,6 @@ import { namesOf } from '../restore/members.ts'
 import { highestRevision } from '../restore/revision.ts'
 import type { Situation } from '../restore/situation.ts'
 import type { Session } from '../../../session/session.ts'
-import { snapshotFolder } from '../../../session/snapshot/folder.ts'
 import { takeSnapshot } from '../../../session/snapshot/take.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
@@ -68,7 +67,7 @@ async function savePresent(session: Session): Promise<string | undefined> {
   const { cluster, emit, signal } = session
   const time = new Date().toISOString().replaceAll(/[:.]/g, '-')
   try {
-    return (await takeSnapshot(session, join(snapshotFolder(cluster), `${cluster.name}-${time}.db`))).file
+    return (await takeSnapshot(session, join(session.state.snapshotFolder(), `${cluster.name}-${time}.db`))).file
   } catch (error) {
     if (!(error instanceof DeployError) || signal.aborted) throw error
     emit({ type: 'warning', message: `no snapshot of the present data was saved: ${error.message}` })

@@ -6,7 +6,6 @@ import { asWarnings, type Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { snapshotToRestore } from '../../../etcd/snapshot-status.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import { openPki } from '../../../pki/open.ts'
 import { checkSnapshotFits, isRead } from '../../../preflight/data/snapshot.ts'
 import { firstProblems } from '../../../preflight/first-problems.ts'
 import { mayBeLost } from '../../../preflight/lost-host.ts'
@@ -43,7 +42,7 @@ import type { Given, Source } from './source.ts'
 
 export async function planRestore(whole: Session, options: RestoreOptions, given: Given, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)
-  const store = await openPki(whole.cluster.pki.dir, whole.cluster.name)
+  const store = await whole.state.openPki()
   const present = presentClusterId(whole.cluster, found.seen, store)
   const replaces = options.replace === true
   const now = situationOf(whole, found, store, replaces ? present : undefined)

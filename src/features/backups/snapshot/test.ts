@@ -16,7 +16,6 @@ import { toExitCode } from '../../../session/print-error.ts'
 import { checkRestore } from '../restore/checks.ts'
 import { withUpload } from '../restore/test-file.ts'
 import { withSession, type Session } from '../../../session/session.ts'
-import { snapshotFolder } from '../../../session/snapshot/folder.ts'
 import { chooseBackup } from './newest-backup.ts'
 import { withGiven, type Source } from './source.ts'
 
@@ -56,7 +55,7 @@ async function testBackup(
   const presentId = reachedHosts(seen).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
   const backup = await chooseBackup(session, { ...choice, presentId })
   const { name, host, suspect } = backup
-  const local = join(snapshotFolder(cluster), `${name}.test-${randomBytes(4).toString('hex')}.db`)
+  const local = join(session.state.snapshotFolder(), `${name}.test-${randomBytes(4).toString('hex')}.db`)
   try {
     const snapshot = snapshotToRestore(await fetchBackup(session, backup, local), {})
     refuse(session, await checkRestore(session, { ...snapshot, file: name }, 'test'))

@@ -8,14 +8,13 @@ import { snapshotSummer } from '../../../etcd/snapshot-sum.ts'
 import type { Session } from '../../../session/session.ts'
 import { createSnapshotFile } from '../../../session/snapshot/local-file.ts'
 import { pathOf, type BackupJson } from './read-backups.ts'
-import { snapshotFolder } from '../../../session/snapshot/folder.ts'
 import { testBeforeRestore } from './test-restore.ts'
 
 /** Fetches a backup for a restore, and tests it if no test has restored it yet. Returns the path of the file. */
 export async function fetchTested(session: Session, backup: BackupJson): Promise<string> {
   const { cluster } = session
   const { name, host, tested } = backup
-  const file = join(snapshotFolder(cluster), `${name}.db`)
+  const file = join(session.state.snapshotFolder(), `${name}.db`)
   // An earlier run has fetched it, and was interrupted later.
   const local = existsSync(file) ? file : await fetchBackup(session, backup, file)
   if (tested === null) await testBeforeRestore(session, { host, path: pathOf(cluster, backup), local })

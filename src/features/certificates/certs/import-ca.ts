@@ -3,8 +3,6 @@ import { isSameCa, signedBy } from '../../../pki/certificate.ts'
 import { readForeignCa, readForeignCrl, type CaSource } from '../../../pki/read-foreign-ca.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
 import { namesLeftOut, refuseUnfitCa } from '../../../desired/ca-limits.ts'
-import { createPkiFrom } from '../../../pki/open.ts'
-import { pkiPassphrase } from '../../../session/secrets.ts'
 import { secretOption } from './options.ts'
 import { withLocalSession } from '../../../session/local-session.ts'
 import type { CommonOptions } from '../../../session/options.ts'
@@ -45,7 +43,7 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     const times = crlTimes(cluster, now)
     const subject = ca.certificate.subject
     if (store === undefined) {
-      await createPkiFrom(cluster.pki.dir, cluster.name, { ca, revoked }, times, pkiPassphrase(session))
+      await session.state.importPki({ ca, revoked }, times)
       tell(`${cluster.pki.dir}: imported the CA "${subject}"; etcd-deploy up will issue certificates from it`)
       return exitCode.done
     }

@@ -4,7 +4,6 @@ import { dueEntries, listJson } from './list-json.ts'
 import { seeCertificates, type CertificatesSeen } from './observe-certificates.ts'
 import { exitCode, type ExitCode } from '../../../base/errors.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { openPki } from '../../../pki/open.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { daysLeft } from '../../../pki/reissue.ts'
 import { colorsOf, type Colors } from '../../../ui/colors.ts'
@@ -32,7 +31,7 @@ export function certsList(options: ListOptions): Promise<ExitCode> {
   }
   const work = async (session: Session): Promise<ExitCode> => {
     const { cluster } = session
-    const store = needStore({ cluster, store: await openPki(cluster.pki.dir, cluster.name) })
+    const store = needStore({ cluster, store: await session.state.openPki() })
     return list(cluster, store, options, await seeCertificates(session, store), session.answer)
   }
   return withSession({ command: 'certs list', stdout: 'answer' }, options, work)

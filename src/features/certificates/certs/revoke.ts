@@ -64,7 +64,7 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
 /** Makes the checks of the run before the revocation. If no host answers, `pki/` gets it all the same, for the next `up`. */
 async function checkedChange(session: Session): Promise<ClusterChange> {
   const seen = await seeHosts(session)
-  const unfinished = await recordedOperation(session.cluster, seen)
+  const unfinished = await recordedOperation(session.state, seen)
   const beside = unfinished && (await certificatesBeside(unfinished))
   const change = { ...beside, may: 'change', withoutUnreachable: true } as const
   if (reachedHosts(seen).length > 0) await refuseEarly(session, seen, { ...change, recorded: unfinished })

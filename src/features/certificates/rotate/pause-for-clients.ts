@@ -1,6 +1,5 @@
 import { usableClients } from '../../../desired/revoked-clients.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { openPki } from '../../../pki/open.ts'
 import { deliverIfAny } from '../../clients/delivery/if-any.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
@@ -18,7 +17,7 @@ export async function deliverAtPause(
   { from, aborting }: Pause,
 ): Promise<boolean> {
   const { cluster, emit } = session
-  const store = cluster.deliveries && (await openPki(cluster.pki.dir, cluster.name))
+  const store = cluster.deliveries && (await session.state.openPki())
   if (store === undefined) return false
   const { isComplete: isDelivered } = await deliverIfAny(session, options, 'nothing')
   const dropped = aborting ? store.next : from

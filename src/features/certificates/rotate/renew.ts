@@ -7,7 +7,6 @@ import { seeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
 import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { keepHandedOut } from '../../../pki/handed-out.ts'
-import { openPki } from '../../../pki/open.ts'
 import { daysLeft } from '../../../pki/reissue.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { stage } from '../../../api/playbook.ts'
@@ -20,7 +19,6 @@ import { isUnfinished, liveRun } from '../../../session/live-run.ts'
 import { certificatesBeside } from '../../../session/operation/beside.ts'
 import { namedInventory } from '../../../session/options.ts'
 import { runStages } from '../../../session/run-stages.ts'
-import { pkiPassphrase } from '../../../session/secrets.ts'
 import type { Session } from '../../../session/session.ts'
 import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
 import { certificates } from '../../../steps/certificates.ts'
@@ -62,7 +60,7 @@ function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
 
 /** `refusal` is the answer of the usual run. It stands only if a certificate is due and cannot be renewed now. */
 async function renewBeside(whole: Session, options: RotateOptions, renewal: Renewal, refusal: unknown): Promise<void> {
-  const [all, live, store] = await Promise.all([seeHosts(whole), liveRun(whole), storeOf(whole)])
+  const [all, live, store] = await Promise.all([seeHosts(whole), liveRun(whole), whole.state.openPkiToSign()])
   const session = withoutNewNodes(whole, all)
   const seen = hostsOf(session.cluster, all)
   if (store === undefined || reachedHosts(seen).length === 0) throw refusal
@@ -73,7 +71,7 @@ async function renewBeside(whole: Session, options: RotateOptions, renewal: Rene
   }
   // A client machine may have missed the last renewal.
   if (!isDue) return finish(session, options, seen, nightlyLine(options))
-  const unfinished = await recordedOperation(whole.cluster, all)
+  const unfinished = await recordedOperation(whole.state, all)
   const beside = unfinished && (await certificatesBeside(unfinished))
   if (beside === undefined) throw refusal
   // Members that the operation has stopped, and its files for a rollback, stay as they are.
@@ -87,7 +85,7 @@ async function renewWith(
   change: ClusterChange,
 ): Promise<void> {
   const { cluster } = session
-  const before = await storeOf(session)
+  const before = await session.state.openPkiToSign()
   const byHand = Object.keys(cluster.tls.clients).filter((name) => !isDelivered(session, name))
   let seen: ObservedState
   try {
@@ -96,7 +94,7 @@ async function renewWith(
     // Also after a failure, as pki/ gets the new certificates before the hosts.
     await warnOfCopies(session, options, before, byHand)
   }
-  const store = await storeOf(session)
+  const store = await session.state.openPkiToSign()
   // A cron job that changed nothing has nothing to verify.
   if (store !== undefined && (options.ifExpiring === undefined || session.changed.size > 0)) {
     await proveCertificates(session, options, store, change)
@@ -131,7 +129,7 @@ async function warnOfCopies(
   before: PkiStore | undefined,
   names: readonly string[],
 ): Promise<void> {
-  const store = before && names.length > 0 ? await storeOf(session) : undefined
+  const store = before && names.length > 0 ? await session.state.openPkiToSign() : undefined
   if (before === undefined || store === undefined) return
   for (const name of names) {
     const previous = before.leaf(name, 'client')
@@ -180,8 +178,4 @@ function isDelivered({ cluster }: Session, name: string): boolean {
 
 function nightlyLine(options: RotateOptions): string {
   return `etcd-deploy rotate-certs --if-expiring ${options.ifExpiring ?? 30}d${namedInventory(options)}`
-}
-
-function storeOf(session: Session): Promise<PkiStore | undefined> {
-  return openPki(session.cluster.pki.dir, session.cluster.name, pkiPassphrase(session))
 }

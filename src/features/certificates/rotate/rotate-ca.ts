@@ -1,7 +1,6 @@
 import { DeployError, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
-import { openPki } from '../../../pki/open.ts'
 import type { NextCa } from '../../../pki/next-ca.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { refuseForbiddingCa } from '../../../desired/ca-limits.ts'
@@ -15,7 +14,6 @@ import { waysOut } from '../../../preflight/operation/unfinished.ts'
 import { exportForClients, renewHandedOut } from '../export-at-pause.ts'
 import { operationNames } from '../../../engine/operation-names.ts'
 import { namedInventory } from '../../../session/options.ts'
-import { pkiPassphrase, provePassphrase } from '../../../session/secrets.ts'
 import { refuseEarly } from '../../../session/preflight-run.ts'
 import { proveCertificates } from '../verify.ts'
 import type { RotateOptions } from './command.ts'
@@ -79,7 +77,7 @@ async function decide(
       // A new rotation checks the clocks before it creates anything. Later, and on the way back, only new certificates depend on them.
       if (own === undefined && !aborting) refuseWrongClock(seen, cluster.tls.leafDays)
       if (!aborting) refuseUnfit(session, store, seen, options)
-      await provePassphrase(session, store)
+      await session.state.provePassphrase(store)
       if (own === undefined && !expired && areAllHealthy(cluster, seen))
         await refuseUndeliverableIfAny(session, options)
       return aborting ? checkWayBack(store, from, options, expired) : []
@@ -135,7 +133,7 @@ async function decide(
 
 async function storeOf(session: Session): Promise<PkiStore> {
   const { pki, name } = session.cluster
-  const store = await openPki(pki.dir, name, pkiPassphrase(session))
+  const store = await session.state.openPkiToSign()
   if (store !== undefined) return store
   throw refusedError({
     message: `${pki.dir} contains no certificates of ${name}`,

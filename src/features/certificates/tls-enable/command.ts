@@ -5,7 +5,6 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
 import { memberList } from '../../../observe/members.ts'
-import { openPki } from '../../../pki/open.ts'
 import { exportForClients } from '../export-at-pause.ts'
 import { proveCertificates } from '../verify.ts'
 import { confirmRestarts } from '../../../session/confirm.ts'
@@ -14,7 +13,6 @@ import { deliverIfAny, refuseUndeliverableIfAny } from '../../clients/delivery/i
 import { editInventoryFile } from '../../../session/inventory/edit.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import { namedInventory } from '../../../session/options.ts'
-import { pkiPassphrase, provePassphrase } from '../../../session/secrets.ts'
 import { refuseEarly } from '../../../session/preflight-run.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
@@ -60,8 +58,7 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
   return {
     record: own ?? beginOperation({ name: operationName, args: { mode }, finish }),
     check: async () => {
-      if (own === undefined)
-        await provePassphrase(session, await openPki(before.pki.dir, before.name, pkiPassphrase(session)))
+      if (own === undefined) await session.state.provePassphrase(await session.state.openPkiToSign())
       await refuseEarly({ ...session, cluster }, seen, { recorded: own, operation: operationName, enablesTls: true })
       if (own === undefined) await refuseUndeliverableIfAny({ ...session, cluster }, options)
       return []
@@ -79,7 +76,7 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
     // The next stage turns off http.
     mayPass: (edited) => deliveries.mayPass(edited),
     report: async (edited, { pausedAt }, { intent }) => {
-      const store = await openPki(cluster.pki.dir, cluster.name, pkiPassphrase(session))
+      const store = await session.state.openPkiToSign()
       if (store !== undefined) await proveCertificates(edited, options, store, { operation: operationName })
       if (pausedAt === undefined) emit({ type: 'note', message: 'members now accept only TLS connections' })
       if (!deliveries.isHeld) await deliverIfAny(edited, options, pausedAt === undefined ? 'all' : 'nothing')

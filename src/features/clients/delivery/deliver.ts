@@ -6,7 +6,6 @@ import { combineErrors, DeployError, exitCode } from '../../../base/errors.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import type { Delivery } from '../../../inventory/model.ts'
 import { newestOf } from '../../../pki/client-files.ts'
-import { openPki } from '../../../pki/open.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
@@ -38,8 +37,8 @@ export async function deliverCertificates(
   failsOn: FailsOn,
   again = `etcd-deploy up${namedInventory(options)}`,
 ): Promise<Delivered> {
-  const { cluster, emit, changed } = session
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const { emit, changed } = session
+  const store = await session.state.openPki()
   // If the CA key of an adopted cluster is lost, new clients get no certificate.
   const [issued, missing] = split(selected(session, store), ({ client }) => !!store && !!newestOf(store, client))
   for (const { client } of missing)
@@ -82,7 +81,7 @@ export async function deliverCertificates(
  * for files of another CA. A machine that does not answer now may answer then.
  */
 export async function refuseUndeliverable(session: Session, options: DeliveryOptions): Promise<void> {
-  const store = await openPki(session.cluster.pki.dir, session.cluster.name)
+  const store = await session.state.openPki()
   const needed = selected(session, store).filter(({ machine }) => !excusedMachines(options).includes(machine.name))
   const readings = await readDeliveries(machineContext({ ...session, options, command: 'up' }), needed)
   const { unread, refused } = compareDeliveries(readings, store)
@@ -132,7 +131,7 @@ export async function planDeliveries(
   options: CommonOptions,
   reissued: readonly string[],
 ): Promise<DeliveryChange[][]> {
-  const store = await openPki(session.cluster.pki.dir, session.cluster.name)
+  const store = await session.state.openPki()
   const context = machineContext({ ...session, options, command: 'plan' })
   const readings = await readDeliveries(context, selected(session, store))
   const { changes, unread, refused } = compareDeliveries(readings, store, reissued)

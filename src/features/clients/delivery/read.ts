@@ -33,12 +33,14 @@ export interface DeliveryReading {
 
 type Connections = ReadonlyMap<string, Connection>
 
-export interface MachineContext extends Pick<Session, 'cluster' | 'connections' | 'emit' | 'signal'> {
+export interface MachineContext extends Pick<Session, 'cluster' | 'state' | 'connections' | 'emit' | 'signal'> {
   /** Logs in to machines that are not nodes. */
   connect(machines: Machine[]): Promise<Connections>
 }
 
-export function machineContext(session: Pick<Session, 'cluster' | 'connections'> & Connecting): MachineContext {
+export function machineContext(
+  session: Pick<Session, 'cluster' | 'state' | 'connections'> & Connecting,
+): MachineContext {
   return { ...session, connect: (nodes) => connectToAll({ ...session.cluster, nodes }, undefined, session) }
 }
 

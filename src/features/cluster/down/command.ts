@@ -1,11 +1,8 @@
-import { dirname } from 'node:path'
-
 import { exitCode, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
-import { readOperation, removeOperation, type OperationRecord } from '../../../engine/operation.ts'
+import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { converge } from '../../../engine/run.ts'
-import { openPki } from '../../../pki/open.ts'
 import { refuseUnwritable } from '../../../pki/writable.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { downProvider } from '../../../session/down-provider.ts'
@@ -17,7 +14,6 @@ import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { setAsideAt } from '../../../observe/archived-data.ts'
-import { recordPath } from '../../../preflight/operation/unfinished.ts'
 import {
   fateAlone,
   memberText,
@@ -48,12 +44,12 @@ export function down(options: DownOptions): Promise<ExitCode> {
   return withSession({ command: 'down' }, options, async (session) => {
     const purge = options.purge === true
     const { cluster, emit } = session
-    const recorded = await readOperation(recordPath(cluster))
+    const recorded = await session.state.record.read()
     // The last step records the end of the cluster in `pki/`. Fail now if it cannot be read or written.
-    const store = await openPki(cluster.pki.dir, cluster.name)
+    const store = await session.state.openPki()
     const clusterId = store?.formed?.clusterId
     if (store?.formed !== undefined) refuseUnwritable(store.folder, 'the end of the cluster')
-    if (recorded !== undefined) refuseUnwritable(dirname(recordPath(cluster)), 'the end of the unfinished operation')
+    if (recorded !== undefined) session.state.record.refuseUnwritable('the end of the unfinished operation')
     const without = new Set(options.without?.split(',').map((name) => name.trim()))
     refuseReachable(session, without)
     const before = await seeHosts(session)
@@ -71,7 +67,7 @@ export function down(options: DownOptions): Promise<ExitCode> {
     const { seen } = await converge(playbook({ purge }).stages, provider, context)
     for (const { hosts, folders } of setAsideAt(cluster, seen))
       emit({ type: 'note', message: `${hosts.join(', ')}: the data is kept in ${folders.join(' and ')}` })
-    if (recorded !== undefined) await removeOperation(recordPath(cluster))
+    if (recorded !== undefined) await session.state.record.remove()
     await closeCluster(session, seen, before)
     return exitCode.done
   })
@@ -158,7 +154,7 @@ async function confirmed(
  */
 export async function closeCluster(session: Session, seen: ObservedState, before: ObservedState = seen): Promise<void> {
   const { cluster } = session
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await session.state.openPki()
   if (store === undefined) return
   await store.rememberEtcdRevision(highestRevision(before))
   const endsPresent = !areOfEnded(before, store)

@@ -1,7 +1,6 @@
 import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 
-import { readOperation } from '../../../engine/operation.ts'
 import { converge } from '../../../engine/run.ts'
 import { exitCode, usageError, combineErrors, type ExitCode } from '../../../base/errors.ts'
 import type { Playbook } from '../../../api/playbook.ts'
@@ -9,7 +8,6 @@ import { withPlaybook } from '../../../session/with-playbook.ts'
 import { hostsProvider, type HostsProvider } from '../../../session/hosts-provider.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { openProvider, type EtcdProvider } from '../../../session/etcd-provider.ts'
-import { recordPath } from '../../../preflight/operation/unfinished.ts'
 import { askBeforeDowntime } from '../../../session/ask-before-downtime.ts'
 import { askBeforeOlderFiles } from '../../../session/ask-before-older-files.ts'
 import { toExitCode } from '../../../session/print-error.ts'
@@ -49,7 +47,7 @@ async function providerOf(
 ): Promise<{ provider: EtcdProvider | HostsProvider; toBeMade(seen: ObservedState): Promise<readonly string[]> }> {
   const { cluster } = session
   if (playbook.about === 'hosts') {
-    const hosts = hostsProvider(cluster, await readOperation(recordPath(cluster)))
+    const hosts = hostsProvider(cluster, await session.state.record.read())
     return { provider: withPlaybook(hosts, playbook, cluster), toBeMade: () => Promise.resolve([]) }
   }
   const etcd = await openProvider(session)

@@ -23,7 +23,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
   const work = async (session: Session): Promise<ExitCode> => {
     const { cluster, emit, connections } = session
     const seen = await seeHosts(session)
-    const unfinished = await recordedOperation(cluster, seen)
+    const unfinished = await recordedOperation(session.state, seen)
     const known = unfinished && (await knownOperation(unfinished))
     const own = unfinished?.args['node']
     // Only the unfinished operation may start the member that it adds or removes. Starting the others does not disturb it.

@@ -1,5 +1,5 @@
 import { DeployError, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
-import { readOperation, type OperationRecord } from '../../../engine/operation.ts'
+import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { converge } from '../../../engine/run.ts'
@@ -8,7 +8,6 @@ import { observeAfterElection } from '../../../observe/after-election.ts'
 import { identityProblems, targetProblems } from '../../../observe/identity.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { arithmeticOfAll, arithmeticWithout, runs } from '../../../steps/stop.ts'
-import { recordPath } from '../../../preflight/operation/unfinished.ts'
 import { checkStopWhileCorrupt } from '../../../preflight/quorum/restart.ts'
 import {
   memberText,
@@ -37,7 +36,7 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
       else await confirmPartialStop(session, targets, { seen, unlisted })
     }
     const { default: playbook } = await import('../../../../playbooks/stop.ts')
-    const provider = stopProvider(cluster, targets, await readOperation(recordPath(cluster)))
+    const provider = stopProvider(cluster, targets, await session.state.record.read())
     await converge(playbook({ whole }).stages, provider, {
       ...contextOf(session, options),
       on: targets,

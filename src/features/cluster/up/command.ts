@@ -1,15 +1,14 @@
 import { exitCode, type ExitCode } from '../../../base/errors.ts'
 import { isClientRevoked } from '../../../desired/revoked-clients.ts'
-import type { Cluster } from '../../../inventory/model.ts'
 import { tellV2Keys } from '../../../observe/v2-keys.ts'
 import { leafPath } from '../../../pki/files.ts'
-import { openPki } from '../../../pki/open.ts'
 import { deliverIfAny } from '../../clients/delivery/if-any.ts'
 import { forgetStopped, reportGone } from '../../../session/forget-ended.ts'
 import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import { withSession } from '../../../session/session.ts'
 import { tellAlarms, tellEndpoints } from '../../../session/print-cluster.ts'
+import type { Session } from '../../../session/session.ts'
 
 export function up(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'up' }, options, async (session) => {
@@ -19,7 +18,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     const { cluster, emit } = session
     tellEndpoints(emit, cluster)
     const command = `etcd-deploy endpoints --for etcdctl${namedInventory(options)}`
-    for (const message of await clientCertificates(cluster)) emit({ type: 'note', message })
+    for (const message of await clientCertificates(session)) emit({ type: 'note', message })
     emit({
       type: 'note',
       message: `to print the settings for etcdctl, kube-apiserver, kubeadm or k3s, run: ${command}`,
@@ -33,10 +32,10 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
 }
 
 /** Returns a note with the path of each client certificate in `tls.clients` that the user must copy. */
-async function clientCertificates(cluster: Cluster): Promise<string[]> {
+async function clientCertificates({ cluster, state }: Session): Promise<string[]> {
   const names = cluster.tls.mode === 'off' ? [] : Object.keys(cluster.tls.clients)
   if (names.length === 0) return []
-  const store = await openPki(cluster.pki.dir, cluster.name)
+  const store = await state.openPki()
   if (store === undefined) return []
   return names.flatMap((name) => {
     if (isClientRevoked(store, { name, kind: 'client' }))

@@ -8,19 +8,14 @@ import { beginOperation } from '../../../../src/session/operation/record.ts'
 import { start } from '../../../../src/features/cluster/start/command.ts'
 import { status } from '../../../../src/features/status/command.ts'
 import { up } from '../../../../src/features/cluster/up/command.ts'
-import {
-  operationText,
-  parseOperation,
-  readOperation,
-  writeOperation,
-  type OperationRecord,
-} from '../../../../src/engine/operation.ts'
+import { operationText, parseOperation, type OperationRecord } from '../../../../src/engine/operation.ts'
 import { connectAll } from '../../../../src/host/connect.ts'
 import { loadInventory } from '../../../../src/inventory/load.ts'
 import type { Move } from '../../../../src/inventory/move.ts'
 import { createPki, openPki } from '../../../../src/pki/open.ts'
 import { leafRequest } from '../../pki/samples.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
+import { readOperation, writeOperation } from '../../../../src/state/record-file.ts'
 
 vi.mock('../../../../src/host/connect.ts')
 

@@ -6,12 +6,13 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memberReplace, warnOfOldHost } from '../../../../src/features/members/replace.ts'
 import { beginOperation } from '../../../../src/session/operation/record.ts'
 import type { RunEvent } from '../../../../src/engine/events.ts'
-import { operationText, writeOperation } from '../../../../src/engine/operation.ts'
+import { operationText } from '../../../../src/engine/operation.ts'
 import { connectAll } from '../../../../src/host/connect.ts'
 import { loadInventory } from '../../../../src/inventory/load.ts'
 import { wished } from '../../../../src/inventory/move.ts'
 import { host } from '../../observe/samples.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
+import { writeOperation } from '../../../../src/state/record-file.ts'
 
 vi.mock('../../../../src/host/connect.ts')
 

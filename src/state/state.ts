@@ -1,0 +1,62 @@
+import { writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+
+import { makeDirectory } from '../base/make-directory.ts'
+import type { LocalRecord } from '../engine/operation.ts'
+import type { Cluster, RevealSecret } from '../inventory/model.ts'
+import { createAdoptedPki, createPki, createPkiFrom, openPki, type AdoptedPki, type ImportedCa } from '../pki/open.ts'
+import { passphraseFrom } from '../pki/passphrase.ts'
+import type { CrlTimes, PkiStore } from '../pki/store.ts'
+import { recordFile } from './record-file.ts'
+
+/**
+ * All that the controller stores about one cluster. Nothing is cached: each call reads the disk again, because another run may have
+ * written before this one took the locks, and another part of this run may have written since.
+ */
+export interface StoredState {
+  /** Reads `pki/`, or returns undefined if the cluster has none yet. This store cannot decrypt the key of the CA. */
+  openPki(): Promise<PkiStore | undefined>
+  /** The same, but the store reads the passphrase when it first needs the key of the CA. */
+  openPkiToSign(): Promise<PkiStore | undefined>
+  /** Creates `pki/` with a new CA. */
+  createPki(tls: Cluster['tls'], notBefore: Date): Promise<PkiStore>
+  /** Creates `pki/` with the CA of another tool. */
+  importPki(ca: ImportedCa, times: CrlTimes): Promise<PkiStore>
+  /** Creates `pki/` with the CA and the certificates of a running cluster. */
+  adoptPki(tls: Cluster['tls'], found: AdoptedPki): Promise<PkiStore>
+  /** Checks the passphrase before an operation record is written, as the record would block all other commands. */
+  provePassphrase(store: PkiStore | undefined): Promise<void>
+  /** The operation record, beside the inventory, so that every controller with the inventory finds it. */
+  record: LocalRecord
+  /** Creates the directory beside the inventory for snapshots that no user has named. */
+  snapshotFolder(): string
+}
+
+/** Touches no file yet. Without `reveal`, no store can decrypt the key of the CA. */
+export function openState(
+  { name, file, pki }: Pick<Cluster, 'name' | 'file' | 'pki'>,
+  reveal?: RevealSecret,
+): StoredState {
+  const passphrase = reveal && passphraseFrom(pki.passphrase, reveal)
+  const folder = join(dirname(file), '.etcd-deploy')
+  return {
+    openPki: () => openPki(pki.dir, name),
+    openPkiToSign: () => openPki(pki.dir, name, passphrase),
+    createPki: (tls, notBefore) => createPki(pki.dir, name, tls, notBefore, passphrase),
+    importPki: (ca, times) => createPkiFrom(pki.dir, name, ca, times, passphrase),
+    adoptPki: (tls, found) => createAdoptedPki(pki.dir, name, tls, found, passphrase),
+    async provePassphrase(store) {
+      if (store === undefined) await passphrase?.('make')
+      else await store.proveKey()
+    },
+    record: recordFile(join(folder, `${name}.operation.json`)),
+    snapshotFolder: () => makeSnapshotFolder(join(folder, 'snapshots')),
+  }
+}
+
+function makeSnapshotFolder(folder: string): string {
+  makeDirectory(folder, 0o700)
+  // Snapshots contain all data, secrets too, so keep them out of Git.
+  writeFileSync(join(folder, '.gitignore'), '*\n', { mode: 0o600 })
+  return folder
+}
