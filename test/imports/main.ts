@@ -1,0 +1,8 @@
+import { join } from 'node:path'
+
+import { readImports } from './read.ts'
+import { violations } from './violations.ts'
+
+const found = violations(readImports(join(import.meta.dirname, '../..')))
+for (const line of found) console.log(line)
+process.exitCode = found.length === 0 ? 0 : 1

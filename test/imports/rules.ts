@@ -1,0 +1,45 @@
+/** Paths are below `src/`. Each names a file, or a directory with all that is in it. */
+export interface Layer {
+  imports?: readonly string[]
+  /** Only with `import type`. */
+  types?: readonly string[]
+  packages?: readonly string[]
+}
+
+const subjects = ['etcd', 'pki', 'inventory']
+const upToObserve = [...subjects, 'engine', 'observe']
+const upToDesired = [...upToObserve, 'binaries', 'desired']
+const upToUi = [...upToDesired, 'preflight', 'steps', 'ui', 'host/connect.ts', 'host/attempts.ts']
+const host = 'host/host.ts'
+const model = 'inventory/model.ts'
+const state = 'state/state.ts'
+const commander = ['commander', '@commander-js/extra-typings']
+
+/** What each directory of `src/` may import, from the top down. All may import their own files, `base` and the modules of Node. */
+// oxfmt-ignore
+export const layers: Readonly<Record<string, Layer>> = {
+  'index.ts': { imports: ['api', 'features', 'steps', ...upToDesired], types: [host] },
+  api:        { imports: ['features', 'steps', ...upToDesired], types: [host] },
+  cli:        { imports: ['features/all.ts', 'session', 'ui', 'inventory/load.ts'], types: ['features'], packages: commander },
+  features:   { imports: ['../playbooks', 'session', ...upToUi], types: [host, state], packages: [...commander, 'p-limit', 'yaml', 'yauzl', 'zod'] },
+  session:    { imports: [state, ...upToUi], types: [host], packages: [...commander, 'p-limit', 'zod'] },
+  ui:         { types: ['engine/events.ts', model], packages: ['chalk', 'listr2', 'string-width'] },
+  preflight:  { imports: upToDesired, types: [host, state] },
+  steps:      { imports: upToDesired, types: [host] },
+  desired:    { imports: [...upToObserve, 'binaries'], types: [host, state], packages: ['diff'] },
+  observe:    { imports: [...subjects, 'engine'], types: [host], packages: ['yaml', 'zod'] },
+  state:      { imports: ['pki', 'engine/operation.ts'], types: [model] },
+  engine:     { types: [host], packages: ['p-limit'] },
+  inventory:  { imports: ['etcd', 'pki/sans.ts'], packages: ['@babel/parser', '@babel/types', 'cosmiconfig', 'zod'] },
+  etcd:       { types: [model], packages: ['zod'] },
+  pki:        { types: [model], packages: ['@peculiar/x509', 'node-forge', 'reflect-metadata'] },
+  binaries:   { types: [model], packages: ['tar-stream', 'undici'] },
+  host:       { types: [model], packages: ['p-limit', 'ssh2'] },
+  base:       {},
+}
+
+/** The code that opens `pki/` on disk. Only `state` imports it; the others ask `session.state`. */
+export const opensState = 'pki/open.ts'
+
+/** These import only the package `etcd-deploy`, so that users can copy them. Their paths are from the top of the repository. */
+export const playbookFolders = ['playbooks', 'docs/examples']
