@@ -1,9 +1,9 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { hostOutput } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
-import { foundSite } from '../support/found-site.ts'
+import { foundSite } from './found-site.ts'
 import { expectDone } from '../support/run-events.ts'
-import { testAdoption } from '../support/adoption.ts'
+import { testAdoption } from './journey.ts'
 
 /** Clusters that a person has set up by a guide. */
 const kinds = [

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { kubeadmProgram } from '../../found/kubeadm-program.ts'
 import { hostOutput, onHost } from '../../lab/lab.ts'
-import { testAdoption } from '../support/adoption.ts'
+import { testAdoption } from './journey.ts'
 import { isReleaseRun } from '../support/tier.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 

@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { copyFiles, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { siteOf, type FoundSite } from '../support/found-site.ts'
-import { prepareHosts, runUnit, untilSucceeds } from '../support/hand-made.ts'
+import { siteOf, type FoundSite } from './found-site.ts'
+import { prepareHosts, runUnit, untilSucceeds } from './hand-made.ts'
 import { expectDone } from '../support/run-events.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { hostOutput, onHost } from '../../lab/lab.ts'
-import { testAdoption } from '../support/adoption.ts'
+import { testAdoption } from './journey.ts'
 import { expectDone } from '../support/run-events.ts'
 
 describe("Debian's package", () => {

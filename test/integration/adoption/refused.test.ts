@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, test } from 'vitest'
 import { labReset } from '../../lab/lab.ts'
-import { foundSite } from '../support/found-site.ts'
+import { foundSite } from './found-site.ts'
 import { problemText } from '../support/run-events.ts'
 
 afterAll(() => labReset(['node1']))

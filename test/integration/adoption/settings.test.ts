@@ -8,7 +8,7 @@ import { copyFiles, installRelease, startUnit, writeFiles } from '../../found/on
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { hostOutput, labHost, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
-import { foundSite, type FoundSite } from '../support/found-site.ts'
+import { foundSite, type FoundSite } from './found-site.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { printed, writeFiles } from '../../found/on-hosts.ts'
 import { hostOutput, killHost, labHost, labReset, startHost } from '../../lab/lab.ts'
-import { siteOf, type FoundSite } from '../support/found-site.ts'
-import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from '../support/hand-made.ts'
+import { siteOf, type FoundSite } from './found-site.ts'
+import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
 
 const host = 'node1'

@@ -4,7 +4,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { foundSite, type FoundSite } from './found-site.ts'
-import { expectDone, summaryOf } from './run-events.ts'
+import { expectDone, summaryOf } from '../support/run-events.ts'
 
 /**
  * Tests that a cluster of this kind can be adopted and given back while clients write, with the same members and data. Returns how to reach
