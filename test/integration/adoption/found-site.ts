@@ -1,6 +1,7 @@
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import type { AdoptJson } from '../../../src/features/adoption/report.ts'
 import type { FoundCluster, FoundKind } from '../../found/found.ts'
 import { kinds } from '../../found/kinds.ts'
@@ -30,9 +31,12 @@ export interface FoundSite {
   remove(): void
 }
 
+/** Tests run side by side on different hosts, but all hosts are one project of Docker Compose. */
+const oneAtATime = pLimit(1)
+
 /** Resets the hosts and sets up a cluster of this kind on them. */
 export async function foundSite(kind: string | FoundKind, hosts: readonly NodeName[]): Promise<FoundSite> {
-  await labReset([...hosts])
+  await oneAtATime(() => labReset([...hosts]))
   const found = await (typeof kind === 'string' ? kinds[kind] : kind)?.build(hosts)
   if (found === undefined) throw new Error(`test/found has no kind ${JSON.stringify(kind)}`)
   return siteOf(found, hosts)

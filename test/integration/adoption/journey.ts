@@ -1,66 +1,89 @@
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { etcdApi } from '../../instruments/etcd-api.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { foundSite, type FoundSite } from './found-site.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectDone, summaryOf } from '../support/run-events.ts'
+import { foundSite, type FoundSite } from './found-site.ts'
 
-/**
- * Tests that a cluster of this kind can be adopted and given back while clients write, with the same members and data. Returns how to reach
- * the site, for further tests in the same file.
- */
-export function testAdoption(kind: string, hosts: readonly NodeName[], ...flags: string[]): () => FoundSite {
-  let site: FoundSite
-  let ids: string[]
-  const yes = ['--yes', ...(hosts.length === 1 ? ['--allow-downtime'] : [])]
-  // Without the key of the CA, the members trust a second one.
-  const changesAccess = ['guide-lost-ca-key', 'usr-local-etcd', 'k3s'].includes(kind)
+export interface Journey {
+  /** A name in test/found/kinds.ts. */
+  kind: string
+  /** For `adopt ADDRESS`. */
+  flags?: readonly string[]
+  /** A member is also returned to its previous tool, and converted again. */
+  isReverted?: boolean
+  /** Without the key of the CA, the members trust a second one. */
+  changesAccess?: boolean
+  /** The exit code of `member list` before the conversion. */
+  listCode?: number
+  /** Defines further tests for the converted cluster. */
+  later?: (site: () => FoundSite, hosts: Hosts) => void
+}
+
+export type Hosts = readonly [NodeName, ...NodeName[]]
+
+/** Tests that a cluster of this kind is adopted with the same members, data and clients. */
+export function testJourney(journey: Journey, hosts: Hosts): void {
+  const { kind, flags = [], isReverted = false, changesAccess = false, listCode = 0, later } = journey
+  const keepsQuorum = hosts.length >= 3
+  const yes = ['--yes', ...(keepsQuorum ? [] : ['--allow-downtime'])]
   const convert = [...yes, ...(changesAccess ? ['--allow-access-changes'] : [])]
+  const observed = keepsQuorum ? whileClientsWrite : betweenWriteAndRead
 
-  beforeAll(async () => {
-    site = await foundSite(kind, hosts)
-  }, 300_000)
+  describe(kind, { concurrent: false, timeout: 400_000 }, () => {
+    let site: FoundSite
+    let members: Member[]
 
-  afterAll(() => site.remove())
+    beforeAll(async () => {
+      site = await foundSite(kind, hosts)
+    })
 
-  test('adopt writes an inventory with which status works at once, and changes nothing on the hosts', async () => {
-    const before = await filesOf(hosts)
-    const { run, answer } = await site.look(...flags)
-    expect(run.code, run.stdout + run.stderr).toBe(0)
-    expect(answer?.members).toHaveLength(hosts.length)
-    expect(answer?.obstacles).toEqual([])
-    expect(
-      answer?.differences.some(({ access }) => access),
-      run.stdout,
-    ).toBe(changesAccess)
-    await expectDone(site.run('status'))
-    // The peer URL of this single member differs from the inventory until the conversion gives it TLS.
-    ids = await memberIds(site, kind === 'k3s' ? 4 : 0)
-    expect(await filesOf(hosts)).toEqual(before)
+    afterAll(() => site.remove())
+
+    test('adopt writes an inventory with which status works at once, and changes nothing on the hosts', async () => {
+      const before = await filesOf(hosts)
+      const { run, answer } = await site.look(...flags)
+      expect(run.code, run.stdout + run.stderr).toBe(0)
+      expect(answer?.members).toHaveLength(hosts.length)
+      expect(answer?.obstacles).toEqual([])
+      expect(
+        answer?.differences.some(({ access }) => access),
+        run.stdout,
+      ).toBe(changesAccess)
+      await expectDone(site.run('status'))
+      members = await membersOf(site, listCode)
+      expect(await filesOf(hosts)).toEqual(before)
+    })
+
+    test('adopt --convert changes one member after the other', async () => {
+      await observed(site, () => site.run('adopt --convert', ...convert))
+      const ids = idsOf(members)
+      members = await membersOf(site)
+      expect(idsOf(members)).toEqual(ids)
+      await expectDone(site.run('status'))
+      await expectDone(site.run('plan --detailed-exitcode'))
+    })
+
+    if (isReverted)
+      test('adopt --revert returns a member, and adopt --convert converts it again', async () => {
+        const name = members[0]?.name ?? ''
+        const again = await observed(site, async () => {
+          await expectDone(site.run('adopt --revert', name, ...yes))
+          await expectDone(site.run('status'))
+          return site.run('adopt --convert', ...convert)
+        })
+        expect(summaryOf(again).restarted).toEqual([name])
+        expect(idsOf(await membersOf(site))).toEqual(idsOf(members))
+      })
+
+    later?.(() => site, hosts)
   })
-
-  test('adopt --convert changes one member after the other', { timeout: 400_000 }, async () => {
-    await whileClientsWrite(site, () => site.run('adopt --convert', ...convert))
-    expect(await memberIds(site)).toEqual(ids)
-    await expectDone(site.run('status'))
-    await expectDone(site.run('plan --detailed-exitcode'))
-  })
-
-  test('adopt --revert returns a member, and adopt --convert converts it again', { timeout: 400_000 }, async () => {
-    const name = (await membersOf(site))[0]?.name ?? ''
-    await whileClientsWrite(site, () => site.run('adopt --revert', name, ...yes))
-    await expectDone(site.run('status'))
-    const again = await whileClientsWrite(site, () => site.run('adopt --convert', ...convert))
-    expect(summaryOf(again).restarted).toEqual([name])
-    expect(await memberIds(site)).toEqual(ids)
-  })
-
-  return () => site
 }
 
 async function whileClientsWrite(site: FoundSite, work: () => Promise<Run>): Promise<Run> {
-  const recorder = await startRecorder(site.clients)
+  const recorder = await startRecorder({ ...site.clients, writers: 2 })
   try {
     const run = await work()
     expect(run.code, run.stdout + run.stderr).toBe(0)
@@ -71,16 +94,35 @@ async function whileClientsWrite(site: FoundSite, work: () => Promise<Run>): Pro
   }
 }
 
-async function memberIds(site: FoundSite, exitCode = 0): Promise<string[]> {
-  return (await membersOf(site, exitCode)).map(({ id }) => id).toSorted()
+/** For clusters that are down while a member restarts: the same client must find its data at each member afterwards. */
+async function betweenWriteAndRead({ clients }: FoundSite, work: () => Promise<Run>): Promise<Run> {
+  const value = new Date().toISOString()
+  const writer = etcdApi(clients.endpoints[0]?.url ?? '', clients.tls)
+  await writer.put('kept', value, 20_000).finally(() => writer.close())
+  const run = await work()
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  for (const { url } of clients.endpoints) {
+    const reader = etcdApi(url, clients.tls)
+    const { kvs } = await reader.range('kept', {}, 20_000).finally(() => reader.close())
+    expect(kvs, url).toMatchObject([{ value }])
+  }
+  return run
 }
 
-async function membersOf(site: FoundSite, exitCode = 0): Promise<{ name: string; id: string }[]> {
+interface Member {
+  name: string
+  id: string
+}
+
+function idsOf(members: readonly Member[]): string[] {
+  return members.map(({ id }) => id).toSorted()
+}
+
+async function membersOf(site: FoundSite, exitCode = 0): Promise<Member[]> {
   const { code, stdout, stderr } = await site.run('member list')
   expect(code, stdout + stderr).toBe(exitCode)
-  return (JSON.parse(stdout) as { members: { name: string; id: string }[] }).members
+  return (JSON.parse(stdout) as { members: Member[] }).members
 }
-
 /** Lists all files but those that change by themselves, and the processes of etcd. */
 async function filesOf(hosts: readonly NodeName[]): Promise<string[]> {
   return Promise.all(

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { copyFiles, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
-import { hostOutput, labHost, labReset, stateFiles } from '../../lab/lab.ts'
+import { hostOutput, labHost, stateFiles } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { siteOf, type FoundSite } from './found-site.ts'
 import { handMadeVersion, prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
@@ -34,10 +34,7 @@ describe('adopt ADDRESS', { timeout: 200_000 }, () => {
     ca = await newOpensslCa('/CN=ca', 800)
   }, 200_000)
 
-  afterAll(async () => {
-    site.remove()
-    await labReset([host])
-  }, 200_000)
+  afterAll(() => site.remove())
 
   test('works with auto-tls, and names the steps to a conversion', async () => {
     await start(`${secure} --auto-tls`)

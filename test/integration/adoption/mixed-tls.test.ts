@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { copyFiles, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { siteOf, type FoundSite } from './found-site.ts'
 import { prepareHosts, runUnit, untilSucceeds } from './hand-made.ts'
 import { expectDone } from '../support/run-events.ts'
@@ -82,10 +82,7 @@ describe('from auto-tls to a conversion', { timeout: 200_000 }, () => {
     await Promise.all(hosts.map((host) => configure(host).then(() => runUnit(host, 'etcd', { service }))))
   }, 200_000)
 
-  afterAll(async () => {
-    site.remove()
-    await labReset([...hosts])
-  }, 200_000)
+  afterAll(() => site.remove())
 
   test('replaces the certificates that etcd has created', async () => {
     expect(await obstacles()).toEqual([

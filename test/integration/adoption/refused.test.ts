@@ -1,9 +1,6 @@
-import { afterAll, describe, expect, test } from 'vitest'
-import { labReset } from '../../lab/lab.ts'
+import { describe, expect, test } from 'vitest'
 import { foundSite } from './found-site.ts'
 import { problemText } from '../support/run-events.ts'
-
-afterAll(() => labReset(['node1']))
 
 describe('adopt refuses', () => {
   test.each([
@@ -22,7 +19,7 @@ describe('adopt refuses', () => {
   })
 
   test('to convert containers that a person started, but shows them', async () => {
-    const site = await foundSite('docker-run', ['node1', 'node2', 'node3'])
+    const site = await foundSite('docker-run', ['node1'])
     const { run, answer } = await site.look()
     expect(run.code, run.stdout + run.stderr).toBe(0)
     expect(answer?.obstacles.map(({ message }) => message)).toContain(
@@ -30,8 +27,9 @@ describe('adopt refuses', () => {
     )
     const status = await site.run('status')
     expect(status.code, status.stdout).toBe(0)
-    const converted = await site.run('adopt --convert', '--yes')
+    const converted = await site.run('adopt --convert', '--yes', '--allow-downtime')
     site.remove()
     expect(converted.code, converted.stdout).toBe(3)
+    expect(problemText(converted)).toContain('it runs in a container')
   })
 })

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { buildReleasedProgram, hasReleasedCommits } from '../../instruments/released-program.ts'
 import { writeFiles } from '../../found/on-hosts.ts'
-import { hostOutput, labReset } from '../../lab/lab.ts'
+import { hostOutput } from '../../lab/lab.ts'
 import { siteOf } from './found-site.ts'
 import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
 import { expectDone } from '../support/run-events.ts'
@@ -14,10 +14,9 @@ test.runIf(await hasReleasedCommits())(
   async () => {
     const [released] = await Promise.all([buildReleasedProgram('5dedf8e5'), prepareHosts([host])])
     const site = siteOf({ endpoints: [] }, [host])
-    onTestFinished(async () => {
+    onTestFinished(() => {
       released.remove()
       site.remove()
-      await labReset([host])
     })
     await writeFiles(host, { '/etc/systemd/system/etcd.service.d/account.conf': '[Service]\nUser=etcd' })
     await runUnit(host, 'etcd', { service: `Type=notify\nExecStart=/usr/local/bin/etcd ${singleMemberFlags(host)}` })

@@ -1,22 +1,27 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, describe, expect, test, type TestContext } from 'vitest'
 import { readCertificate } from '../../../src/pki/certificate.ts'
 import type { FoundKind } from '../../found/found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
-import { hostOutput, labHost, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
+import { oneRelease } from '../../lab/releases/prepare.ts'
 import { foundSite, type FoundSite } from './found-site.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']
 const ssl = '/etc/etcd/ssl'
 
-describe('a converted member equals the found one', () => {
-  test('an etcd on localhost stays there, and its data in /root must move first', { timeout: 200_000 }, async () => {
-    const site = await oneMember('3.5.30', ['--data-dir /root/etcd', '--wal-dir='])
+afterAll(() => labReset(['node4', 'node5', 'node6']))
+
+// Each test has its own hosts.
+describe('a converted member equals the found one', { concurrent: true, timeout: 400_000 }, () => {
+  test('an etcd on localhost stays there, and its data in /root must move first', async (context) => {
+    const host = 'node4'
+    const site = await oneMember(context, host, '3.5.30', ['--data-dir /root/etcd', '--wal-dir='])
     const { run, answer } = await site.look()
     expect(run.code, run.stdout).toBe(0)
     expect(answer?.obstacles.map(({ message }) => message)).toEqual([expect.stringContaining('data is in /root/etcd')])
@@ -25,47 +30,44 @@ describe('a converted member equals the found one', () => {
     const refused = await site.run('adopt --convert', ...alone)
     expect([refused.code, problemText(refused)]).toEqual([3, expect.stringContaining('to /var/lib/etcd-main')])
 
-    await hostOutput('node1', 'systemctl stop etcd; mv /root/etcd /var/lib/etcd-main')
-    await runEtcd('node1', ['--data-dir /var/lib/etcd-main'])
+    await hostOutput(host, 'systemctl stop etcd; mv /root/etcd /var/lib/etcd-main')
+    await runEtcd(host, ['--data-dir /var/lib/etcd-main'])
     await expectDone(site.run('adopt --convert', ...alone))
-    expect(await sockets('node1')).toEqual(['127.0.0.1:2379', '127.0.0.1:2380'])
+    expect(await sockets(host)).toEqual(['127.0.0.1:2379', '127.0.0.1:2380'])
     await expectDone(site.run('plan --detailed-exitcode'))
   })
 
-  test(
-    '3.3 still demands certificates, and a change of access needs its own option',
-    { timeout: 200_000 },
-    async () => {
-      const { address } = labHost('node1')
-      const flags = [
-        '--data-dir /var/lib/etcd --enable-v2=false',
-        `--listen-client-urls https://${address}:2379 --advertise-client-urls https://0.0.0.0:2379`,
-        `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --ca-file ${ssl}/ca.crt`,
-      ]
-      const site = await oneMember('3.3.25', flags, async () => {
-        const ca = await newOpensslCa('/CN=found CA', 800)
-        await installCertificates('node1', ca, [address, 'localhost'])
-      })
-      const { run, answer } = await site.look()
-      expect(answer?.obstacles, run.stdout).toEqual([])
-      const refused = await site.runPlain('adopt --convert', ...alone)
-      expect(refused.code, refused.stderr).toBe(3)
-      expect(refused.stderr).toMatch(
-        /advertised client URLs \(!\) +https:\/\/0\.0\.0\.0:2379 +https:[^]*no member was changed[^]*--allow-access-changes/,
-      )
-      await hostOutput('node1', 'systemctl is-active etcd && test ! -e /etc/etcd-main')
+  test('3.3 still demands certificates, and a change of access needs its own option', async (context) => {
+    const host = 'node5'
+    const { address } = labHost(host)
+    const flags = [
+      '--data-dir /var/lib/etcd --enable-v2=false',
+      `--listen-client-urls https://${address}:2379 --advertise-client-urls https://0.0.0.0:2379`,
+      `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --ca-file ${ssl}/ca.crt`,
+    ]
+    const site = await oneMember(context, host, '3.3.25', flags, async () => {
+      const ca = await newOpensslCa('/CN=found CA', 800)
+      await installCertificates(host, ca, [address, 'localhost'])
+    })
+    const { run, answer } = await site.look()
+    expect(answer?.obstacles, run.stdout).toEqual([])
+    const refused = await site.runPlain('adopt --convert', ...alone)
+    expect(refused.code, refused.stderr).toBe(3)
+    expect(refused.stderr).toMatch(
+      /advertised client URLs \(!\) +https:\/\/0\.0\.0\.0:2379 +https:[^]*no member was changed[^]*--allow-access-changes/,
+    )
+    await hostOutput(host, 'systemctl is-active etcd && test ! -e /etc/etcd-main')
 
-      await expectDone(site.run('adopt --convert', ...alone, '--allow-access-changes'))
-      expect(await sockets('node1')).toEqual([`${address}:2379`, '127.0.0.1:2380'])
-      const read = `ETCDCTL_API=3 etcdctl --endpoints https://${address}:2379 --cacert ${ssl}/ca.crt get a`
-      expect((await onHost('node1', read)).code).not.toBe(0)
-      await hostOutput('node1', `${read} --cert ${ssl}/etcd.crt --key ${ssl}/etcd.key`)
-      expect(await environment('node1')).toContain('ETCD_ENABLE_V2=false')
-      await expectDone(site.run('status'))
-    },
-  )
+    await expectDone(site.run('adopt --convert', ...alone, '--allow-access-changes'))
+    expect(await sockets(host)).toEqual([`${address}:2379`, '127.0.0.1:2380'])
+    const read = `ETCDCTL_API=3 etcdctl --endpoints https://${address}:2379 --cacert ${ssl}/ca.crt get a`
+    expect((await onHost(host, read)).code).not.toBe(0)
+    await hostOutput(host, `${read} --cert ${ssl}/etcd.crt --key ${ssl}/etcd.key`)
+    expect(await environment(host)).toContain('ETCD_ENABLE_V2=false')
+    await expectDone(site.run('status'))
+  })
 
-  test('a cluster of a role, with a dead member, converts with no difference', { timeout: 350_000 }, async () => {
+  test('a cluster of a role, with a dead member, converts with no difference', async ({ onTestFinished }) => {
     const hosts = ['node1', 'node2', 'node3'] as const
     const ca = await newOpensslCa('/CN=found CA', 800)
     const site = await foundSite(role(ca), hosts)
@@ -92,6 +94,37 @@ describe('a converted member equals the found one', () => {
     expect(peer).toMatchObject({ name: { cn: 'etcd-peer' }, ipAddresses: [] })
     await expectSameClients()
     await expectDone(site.run('status'))
+  })
+
+  test('without a download the running programs are copied, and a release replaces them later', async ({
+    onTestFinished,
+  }) => {
+    const host = 'node6'
+    const site = await foundSite('guide', [host])
+    onTestFinished(() => site.remove())
+    const tuned = '/etc/systemd/system/etcd.service.d'
+    await hostOutput(
+      host,
+      `mkdir ${tuned}; cat >${tuned}/tuned.conf; systemctl daemon-reload; systemctl restart etcd`,
+      '[Service]\nMemoryMax=1G\nEnvironment=GOGC=50\nLogsDirectory=etcd\nEnvironment=ETCD_LOG_OUTPUTS=/var/log/etcd/member.log\n',
+    )
+    const { answer } = await site.look()
+    expect(answer?.members[0]?.tuning).toEqual(['Environment=GOGC=50', 'MemoryMax=1G'])
+    const yes = ['--yes', '--allow-downtime']
+    site.useBinaries({ file: 'missing.tar.gz' })
+    expect((await site.run('adopt --convert', ...yes)).stdout).toMatch(/"error".*missing\.tar\.gz/)
+    site.useBinaries()
+    await expectDone(site.run('adopt --convert', ...yes))
+    await expectDone(site.run('plan --detailed-exitcode'))
+    await hostOutput(host, 'test -s /var/log/etcd-main/member.log')
+    expect((await site.run('adopt --revert', 'nobody')).stdout).toContain('--revert: the inventory has no node nobody')
+    expect(site.inventory()).toMatch(/binaries: \{\s*"?installed/)
+    site.useBinaries({ file: (await oneRelease(answer?.members[0]?.version ?? '')).tarball })
+    await expectDone(site.run('up', ...yes))
+    await expectDone(site.run('status'))
+    site.useBinaries({ installed: '/opt/etcd-main/bin' })
+    await expectDone(site.run('down --yes'))
+    await hostOutput(host, 'test -x /opt/etcd-main/bin/etcd')
   })
 })
 
@@ -147,14 +180,20 @@ function role(ca: OpensslCa): FoundKind {
   }
 }
 
-async function oneMember(version: string, flags: readonly string[], prepare?: () => Promise<void>): Promise<FoundSite> {
+async function oneMember(
+  { onTestFinished }: TestContext,
+  host: NodeName,
+  version: string,
+  flags: readonly string[],
+  prepare?: () => Promise<void>,
+): Promise<FoundSite> {
   const build: FoundKind['build'] = async () => {
-    await installRelease('node1', version, '/usr/local/bin')
+    await installRelease(host, version, '/usr/local/bin')
     await prepare?.()
-    await runEtcd('node1', flags)
+    await runEtcd(host, flags)
     return { endpoints: [] }
   }
-  const site = await foundSite({ build }, ['node1'])
+  const site = await foundSite({ build }, [host])
   onTestFinished(() => site.remove())
   return site
 }
@@ -162,7 +201,11 @@ async function oneMember(version: string, flags: readonly string[], prepare?: ()
 async function installCertificates(host: NodeName, ca: OpensslCa, names: readonly string[]): Promise<void> {
   const { cert, key } = await ca.issue(host, { subject: '/CN=etcd-peer', names, days: 400 })
   await copyFiles(host, { [`${ssl}/ca.crt`]: ca.cert, [`${ssl}/etcd.crt`]: cert })
-  await copyFiles(host, { [`${ssl}/etcd.key`]: key, ...(host === 'node1' && { [`${ssl}/ca.key`]: ca.key }) }, '600')
+  await copyFiles(
+    host,
+    { [`${ssl}/etcd.key`]: key, ...(['node1', 'node5'].includes(host) && { [`${ssl}/ca.key`]: ca.key }) },
+    '600',
+  )
 }
 
 async function revocationList(ca: OpensslCa, cert: string): Promise<string> {

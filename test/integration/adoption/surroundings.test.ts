@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { printed, writeFiles } from '../../found/on-hosts.ts'
-import { hostOutput, killHost, labHost, labReset, startHost } from '../../lab/lab.ts'
+import { hostOutput, killHost, labHost, startHost } from '../../lab/lab.ts'
 import { siteOf, type FoundSite } from './found-site.ts'
 import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
@@ -27,10 +27,7 @@ describe('the host around an adopted etcd', { timeout: 240_000 }, () => {
     site = siteOf({ endpoints: [] }, [host])
   }, 200_000)
 
-  afterAll(async () => {
-    site.remove()
-    await labReset([host])
-  }, 200_000)
+  afterAll(() => site.remove())
 
   test('a unit that also runs another program is not stopped', async () => {
     await writeFiles(host, { '/usr/local/bin/supervise': `#!/bin/sh\nsleep infinity &\n${etcd} &\nwait` }, '755')

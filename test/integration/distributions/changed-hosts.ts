@@ -3,17 +3,14 @@ import { hostOutput, labReset } from '../../lab/lab.ts'
 import { eventText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 
-/** Returns a site whose new hosts a script has made like those of another distribution. They are created again after the test. */
+/** Returns a site whose new hosts a script has made like those of another distribution. */
 export async function siteWith(
   script: string,
   { nodes = ['node1'], ...options }: Partial<SiteOptions> = {},
 ): Promise<Site> {
   await labReset([...nodes])
   const site = await newSite({ nodes, ...options })
-  onTestFinished(async () => {
-    site.remove()
-    await labReset([...nodes])
-  })
+  onTestFinished(() => site.remove())
   await Promise.all(nodes.map((host) => hostOutput(host, `set -e; ${script}`)))
   return site
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { root } from '../../docs/pages.ts'
-import { hostOutput } from '../../lab/lab.ts'
+import { hostOutput, labReset } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { installPackages } from '../clients/programs.ts'
 import { eventText, expectDone, problemText, summaryOf } from '../support/run-events.ts'
@@ -15,6 +15,7 @@ async function newDisk(): Promise<string> {
   await mustRun('truncate', ['-s', '10G', join(folder, 'disk')])
   const device = (await mustRun('losetup', ['--find', '--show', join(folder, 'disk')])).trim()
   onTestFinished(async () => {
+    await labReset(['node1'])
     await mustRun('losetup', ['--detach', device])
     rmSync(folder, { recursive: true })
   })

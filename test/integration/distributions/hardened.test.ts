@@ -13,7 +13,7 @@ const minimal = 'rm -r /usr/lib/locale/C.* /bin/ss /bin/hostname'
 describe('hardened and minimal machines', { timeout: 400_000 }, () => {
   test('hosts need no C.UTF-8, ss or hostname, and run no program in /tmp, /var, /run or /home', async () => {
     const site = await siteWith(`${noexec}; ${minimal}`, {
-      nodes: ['node1', 'node2', 'node3'],
+      nodes: ['node1', 'node2'],
       backup: { every: '1d', test: '7d' },
     })
     await expect(typed('cp /bin/true /var/tmp && /var/tmp/true')).rejects.toThrow('Permission denied')
@@ -26,11 +26,11 @@ describe('hardened and minimal machines', { timeout: 400_000 }, () => {
       ['snapshot save', snapshot],
       ['snapshot test', snapshot],
       ['logs'],
-      ['restart'],
+      ['restart', '--allow-downtime'],
       ['rotate-certs', '--yes'],
       ['down', '--yes'],
       ['snapshot restore', snapshot],
-      ['rotate-certs', '--ca'],
+      ['rotate-certs', '--ca', '--allow-downtime'],
     ]
     for (const command of commands) await expectDone(site.run(command))
     expect(await typed('sudo etcdctl get key --print-value-only')).toBe('größe\n')

@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest'
-import { hostOutput } from '../../lab/lab.ts'
+import { afterAll, describe, expect, test } from 'vitest'
+import { hostOutput, labReset } from '../../lab/lab.ts'
 import { installPackages } from '../clients/programs.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { eventText, expectDone, problemText } from '../support/run-events.ts'
@@ -43,6 +43,8 @@ async function untilDenying(): Promise<void> {
     .poll(() => typed('/opt/true 2>&1 || :'), { timeout: 30_000, interval: 500 })
     .toContain('Operation not permitted')
 }
+
+afterAll(() => labReset(['node1', 'node2']))
 
 describe('security policies of RHEL', { timeout: 400_000 }, () => {
   test('without matchpathcon, new and replaced files get their SELinux labels', async () => {

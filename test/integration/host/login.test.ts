@@ -8,13 +8,24 @@ import { connect, connectAll } from '../../../src/host/connect.ts'
 import type { ConnectOptions } from '../../../src/host/connect.ts'
 import { ForwardingRefused } from '../../../src/host/ssh2/forward.ts'
 import type { SshTarget } from '../../../src/inventory/model.ts'
-import { cutPort, healPorts, hostOutput, labHost, labUp, onHost, spareAddress, stateFiles } from '../../lab/lab.ts'
+import {
+  cutPort,
+  healPorts,
+  hostOutput,
+  labHost,
+  labReset,
+  labUp,
+  onHost,
+  spareAddress,
+  stateFiles,
+} from '../../lab/lab.ts'
 import { connectOptions, logIn, runOptions, target } from './lab-hosts.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'login-'))
 
 beforeAll(async () => {
   await labUp({ hosts: 7, bastion: true })
+  await labReset(['node1', 'node2', 'node3'])
 })
 
 async function refusal(wanted: SshTarget, options: Partial<ConnectOptions> = {}): Promise<Error> {

@@ -255,8 +255,9 @@ exec "$@"
 
   it('passes no part of a script in arguments or the environment', async () => {
     const host = await logIn((await loopbackSshd()).target)
+    // The brackets keep grep from finding its own arguments.
     const text =
-      ': marker-of-a-secret; cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n"; sleep 0.2'
+      ": marker-of-a-secret; grep -ahos -e 'ControlMaster ye[s]' -e 'marker-of-a-secre[t]' /proc/[0-9]*/cmdline /proc/[0-9]*/environ || :"
     const seen = await outputOf(host, text)
     expect(seen).toContain('ControlMaster yes')
     expect(seen).not.toContain('marker-of-a-secret')

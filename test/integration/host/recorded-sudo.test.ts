@@ -3,15 +3,17 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { FilePut } from '../../../src/host/host.ts'
-import { hostOutput, labReset, labUp, onHost, type HostName } from '../../lab/lab.ts'
+import { hostOutput, labReset, onHost, type HostName } from '../../lab/lab.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone } from '../support/run-events.ts'
+import { cases } from '../support/tier.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 
 const users = ['deploy', 'ops'] as const
+type User = (typeof users)[number]
 
 beforeAll(async () => {
-  await labUp({ hosts: 3 })
+  await labReset(['node2'])
 })
 
 async function recordSudo(host: HostName, defaults: string): Promise<void> {
@@ -31,7 +33,7 @@ function privateKeys({ pki }: Site): string[] {
   return files.map((name) => readFileSync(join(pki, name), 'utf8').split('\n')[1] ?? '')
 }
 
-it.each(users)('sudo of %s records neither private keys nor the database', async (user) => {
+it.each(cases<User>(['ops'], ['deploy']))('sudo of %s records neither private keys nor the database', async (user) => {
   await labReset(['node1'])
   await recordSudo('node1', '')
   const site = await newSite({ nodes: ['node1'], user })

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { FilePut } from '../../../src/host/host.ts'
-import { hostOutput, labUp, onHost } from '../../lab/lab.ts'
+import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
 import { logIn, runOptions, target } from './lab-hosts.ts'
 
 beforeAll(async () => {
-  await labUp({ hosts: 3 })
+  await labReset(['node1', 'node2', 'node3'])
 })
 
 const big = randomBytes(22_000_000)

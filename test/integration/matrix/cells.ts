@@ -1,5 +1,5 @@
 import { seededRandom } from '../../instruments/seeded.ts'
-import { coveringRows, sampleOfValues, type Row } from './pairwise.ts'
+import { coveringRows, type Row } from './pairwise.ts'
 
 /** `up` must work with every pair of these values. */
 export const factors = {
@@ -26,19 +26,25 @@ function possible({ members, reach }: Partial<Values>): boolean {
   return !(members === '7' && reach === 'direct')
 }
 
-const rows = coveringRows(factors, possible, seededRandom(1))
-
 /** Each run computes the same cells, so a name means the same cell in each report. */
-export const allCells: readonly Cell[] = rows.map(named)
+export const allCells: readonly Cell[] = coveringRows(factors, possible, seededRandom(1)).map(named)
 
-/** The sample contains every value at least once, and etcd's auth also with values for which `up` supports it. */
-export function sampledCells(seed: number): Cell[] {
-  const random = seededRandom(seed)
-  const sample = sampleOfValues(rows, random)
-  const withAuth = rows.filter(({ auth, tls }) => auth === 'auth-on' && tls === 'mutual')
-  const one = sample.find((row) => withAuth.includes(row)) ?? withAuth[Math.floor(random() * withAuth.length)]
-  return rows.filter((row) => sample.includes(row) || row === one).map(named)
-}
+/** These have one release of etcd and every other value but five members, and etcd's auth with and without support by `up`. */
+export const usualCells: readonly Cell[] = (
+  [
+    { members: '1', tls: 'mutual', login: 'deploy', reach: 'bastion', network: 'IPv4', paths: 'own', auth: 'auth-on' },
+    { members: '3', tls: 'server', login: 'ops', reach: 'direct', network: 'IPv6', paths: 'default', auth: 'auth-on' },
+    {
+      members: '7',
+      tls: 'off',
+      login: 'root',
+      reach: 'no-forwarding',
+      network: 'IPv4',
+      paths: 'own',
+      auth: 'auth-off',
+    },
+  ] as const
+).map((values) => named({ ...values, etcd: '3.6' }))
 
 function named(values: Values): Cell {
   const { members, etcd, tls, login, reach, network, paths, auth } = values

@@ -1,37 +1,25 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Run } from '../../instruments/run-cli.ts'
-import { testSeed } from '../../instruments/seeded.ts'
 import { hostOutput, labReset, labUp, nodes, onHost, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases, minorOf } from '../../lab/releases/versions.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { cellSite, hostsOf, placesOf } from './cell-site.ts'
-import { allCells, sampledCells, type Cell, type Values } from './cells.ts'
+import { allCells, usualCells, type Cell, type Values } from './cells.ts'
 import type { Site } from '../support/site.ts'
+import { cases } from '../support/tier.ts'
 import { eventText, problemsOf, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
 
-const full = process.env['FULL'] === '1'
-const seed = testSeed()
-/** Takes half of a sample in which every value occurs. The next seed takes the other half. */
-const cells = full ? allCells : sampledCells(seed).filter((_, index) => (index + seed) % 2 === 0)
-const took = new Map<string, number>()
+const others = allCells.filter(({ name }) => !usualCells.some((usual) => usual.name === name))
+const cells = cases(usualCells, others)
 const { skipped } = await prepareReleases()
-
-console.log(
-  [
-    full ? `all ${cells.length} cells` : `${cells.length} of ${allCells.length} cells; repeat with SEED=${seed}`,
-    ...allCells.map((cell) => `${cells.some(({ name }) => name === cell.name) ? '*' : ' '} ${cell.name}`),
-  ].join('\n'),
-)
 
 beforeAll(async () => {
   await labUp({ hosts: nodes.length })
 })
 
-afterAll(() => {
-  console.log(
-    [...took].map(([name, seconds]) => `${seconds.toFixed(1).padStart(5)} s  ${name}`).join('\n') || 'no cell ran',
-  )
-})
+afterAll(() =>
+  Promise.all(nodes.map((host) => onHost(host, 'systemctl disable --now etcd; systemctl disable --now keystore'))),
+)
 
 describe.each(cells.map((cell) => [cell.name, cell] as const))('%s', (_name, cell) => {
   const { values } = cell
@@ -43,8 +31,6 @@ describe.each(cells.map((cell) => [cell.name, cell] as const))('%s', (_name, cel
     { timeout: 300_000 },
     async (context) => {
       if (missing !== undefined) context.skip(`etcd ${missing.version}: ${missing.reason}`)
-      const begun = performance.now()
-      onTestFinished(() => void took.set(cell.name, (performance.now() - begun) / 1000))
       const hosts = hostsOf(values)
       await labReset(hosts)
       const site = await cellSite(values, version)
@@ -149,6 +135,9 @@ function expectCommands(run: Run, most: number): void {
 function versionOf({ name, values }: Cell): string {
   const minor = allCells.filter((cell) => cell.values.etcd === values.etcd)
   const patches = wantedReleases.map(({ version }) => version).filter((each) => `3.${minorOf(each)}` === values.etcd)
-  const turn = minor.findIndex((cell) => cell.name === name)
+  const turn = Math.max(
+    0,
+    minor.findIndex((cell) => cell.name === name),
+  )
   return patches[turn % patches.length] ?? values.etcd
 }

@@ -23,19 +23,6 @@ export function coveringRows<F extends Factors>(factors: F, allowed: Allowed<F>,
   return rows
 }
 
-/** Returns a few rows that together contain every value of all rows. */
-export function sampleOfValues<R extends object>(rows: readonly R[], random: () => number): R[] {
-  const open = new Set(rows.flatMap(valuesOf))
-  const left = shuffled(rows, random)
-  const sample: R[] = []
-  while (open.size > 0) {
-    const best = most(left, (row) => valuesOf(row).filter((value) => open.has(value)).length) as R
-    for (const value of valuesOf(best)) open.delete(value)
-    sample.push(best)
-  }
-  return rows.filter((row) => sample.includes(row))
-}
-
 const triesPerRow = 30
 
 type Part = Record<string, string>

@@ -39,10 +39,9 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
     snapshot = join(site.folder, 'backup.db')
   }, 120_000)
 
-  afterAll(async () => {
+  afterAll(() => {
     old.remove()
     site.remove()
-    await labReset(hosts)
   })
 
   function released(command: string | string[]): Promise<Run> {
@@ -89,7 +88,8 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
     const recorder = await startRecorder(await clientsOf(site))
     const again = await site.run('up')
     expect(again.code, eventText(again)).toBe(0)
-    expectUnharmed(await recorder.stop(), { longestGapMs: 1000 })
+    const report = await recorder.stop()
+    expectUnharmed(report, { longestGapMs: 1000 + report.ownStallMs })
     expect(await startTimes(hosts)).toEqual(before)
   })
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { allCells, factors, sampledCells } from '../../integration/matrix/cells.ts'
+import { allCells, factors, usualCells } from '../../integration/matrix/cells.ts'
 import { pairKeys } from '../../integration/matrix/pairwise.ts'
 
 it('the table has every pair of values, except seven members without the two special hosts', () => {
@@ -20,12 +20,10 @@ it('the cells have unique names', () => {
   expect(new Set(names).size).toBe(names.length)
 })
 
-it('every sample has each value at least once, and auth with values for which up supports it', () => {
-  const values = Object.values(factors).flat()
-  for (let seed = 0; seed < 100; seed++) {
-    const cells = sampledCells(seed).map((cell) => cell.values)
-    expect(new Set(cells.flatMap((cell) => Object.values(cell)))).toEqual(new Set(values))
-    expect(cells.some(({ auth, tls }) => auth === 'auth-on' && tls === 'mutual')).toBe(true)
-    expect(cells.length).toBeLessThanOrEqual(9)
-  }
+it('the usual cells have each value, except for other releases and five members', () => {
+  const found = new Set<string>(usualCells.flatMap(({ values }) => Object.values(values)))
+  const missing = Object.values(factors)
+    .flat()
+    .filter((value) => !found.has(value))
+  expect(missing).toEqual(['5', '3.3', '3.4', '3.5', '3.7'])
 })

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { seededRandom } from '../../instruments/seeded.ts'
-import { coveringRows, pairKeys, sampleOfValues, type Factors } from '../../integration/matrix/pairwise.ts'
+import { coveringRows, pairKeys, type Factors } from '../../integration/matrix/pairwise.ts'
 
 /** Generates two to five factors with one to four values. */
 const worlds = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 2, maxLength: 5 }).map((sizes): Factors => {
@@ -51,23 +51,6 @@ describe('covering rows', () => {
     const factors = { a: ['0', '1'], b: ['0', '1'], c: ['0'] }
     const allowed = (part: { a?: string; b?: string; c?: string }): boolean => !(part.a === '1' && part.b && part.c)
     expect(() => coveringRows(factors, allowed, seededRandom(1))).toThrow(/no allowed row has/)
-  })
-})
-
-describe('a sample of rows', () => {
-  it('contains every value, keeps the order of the rows, and does not need all of them', () => {
-    fc.assert(
-      fc.property(worlds, fc.nat(), fc.nat(), (factors, seed, other) => {
-        const rows = coveringRows(factors, () => true, seededRandom(seed))
-        const sample = sampleOfValues(rows, seededRandom(other))
-        expect(new Set(sample.flatMap(Object.entries).map(String))).toEqual(
-          new Set(rows.flatMap(Object.entries).map(String)),
-        )
-        expect(sample).toEqual(rows.filter((row) => sample.includes(row)))
-        // Each row of the sample adds a new value.
-        expect(sample.length).toBeLessThanOrEqual(Object.values(factors).flat().length)
-      }),
-    )
   })
 })
 

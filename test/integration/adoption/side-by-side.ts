@@ -1,0 +1,36 @@
+import { afterAll, describe } from 'vitest'
+import { labReset } from '../../lab/lab.ts'
+import { isReleaseRun } from '../support/tier.ts'
+import { testJourney, type Hosts, type Journey } from './journey.ts'
+
+export interface Adoption extends Journey {
+  /**
+   * One is enough for what a kind has on each host. With two, a converted member must reach a found one. With three, clients write
+   * meanwhile. `test:release` takes three, and also returns a member.
+   */
+  members: 1 | 2 | 3 | 'always one'
+}
+
+/** A conversion mostly waits for the time limits of rejected clients, so single members are converted beside the larger clusters. */
+export function testAdoptions(adoptions: readonly Adoption[]): void {
+  const all = adoptions.map((each) => (isReleaseRun ? forRelease(each) : each))
+  const singles = all.filter(({ members }) => members === 1 || members === 'always one')
+
+  describe('several members', { concurrent: true }, () => {
+    for (const each of all.filter((one) => !singles.includes(one))) testJourney(each, each.members === 2 ? two : three)
+  })
+
+  const spare = (['node4', 'node5'] as const).slice(0, singles.length)
+  for (const [turn, host] of spare.entries())
+    describe(`one member on ${host}`, { concurrent: true }, () => {
+      for (const each of singles.filter((_, index) => index % spare.length === turn)) testJourney(each, [host])
+    })
+  if (spare.length > 0) afterAll(() => labReset(spare))
+}
+
+const two: Hosts = ['node1', 'node2']
+const three: Hosts = [...two, 'node3']
+
+function forRelease(adoption: Adoption): Adoption {
+  return { ...adoption, isReverted: true, members: adoption.members === 'always one' ? 1 : 3 }
+}
