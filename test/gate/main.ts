@@ -32,25 +32,33 @@ process.chdir(new URL('../..', import.meta.url).pathname)
 
 const summary: Summary = { stages: [], skipped: [], results: [], unstable: [], notRun: [] }
 
-if (values.release) await check('build', () => npmScript('build'))
-else if (!values.rest) await checksWithoutLab()
-if (total(summary.stages).failed > 0) summary.skipped.push('lab, integration tests: fix the failures above first')
-else if ((await check('lab', startLab)).passed > 0) await (values.release ? releaseTests() : integrationTests())
+const isWhole = !values.release && !values.rest
+if (isWhole) await staticChecks()
+if (!values.rest) await check('build', () => npmScript('build'))
+// Some unit tests compare with the releases of etcd that the lab prepares, so it starts before them.
+const hasLab = isGreen() && (await check('lab', startLab)).passed > 0
+if (isWhole) await check('unit tests', unitTests)
+if (!isGreen()) summary.skipped.push('integration tests: fix the failures above first')
+else if (hasLab) await (values.release ? releaseTests() : integrationTests())
 console.log(`\n${summaryText(summary)}`)
-process.exitCode = total(summary.stages).failed > 0 ? 1 : 0
+process.exitCode = isGreen() ? 0 : 1
 
-async function checksWithoutLab(): Promise<void> {
+function isGreen(): boolean {
+  return total(summary.stages).failed === 0
+}
+
+async function staticChecks(): Promise<void> {
   await check('type check', () => npmScript('typecheck'))
   await check('lint', () => npmScript('lint'))
   await check('shell scripts', checkShell)
   await check('format', () => npmScript('format:check'))
   await check('unused code', () => npmScript('unused'))
-  await check('build', () => npmScript('build'))
-  await check('unit tests', async () => {
-    const results = await runProject('unit')
-    summary.results.push(...results)
-    return total(results)
-  })
+}
+
+async function unitTests(): Promise<Counts> {
+  const results = await runProject('unit')
+  summary.results.push(...results)
+  return total(results)
 }
 
 async function integrationTests(): Promise<void> {

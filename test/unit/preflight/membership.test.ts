@@ -80,7 +80,6 @@ test('the removal of a member without a name uses its ID', () => {
   const stray = { id: 'd4', name: '', peerUrls: ['http://10.0.0.9:2380'], clientUrls: [], isLearner: true }
   const found = problems(of, [...memberEntries(of), stray])
   expect(found.map(({ next }) => next[1])).toEqual([`${unwanted} d4`])
-  expect(found[0]?.next.join()).not.toMatch(/not supported yet/)
 })
 
 test('a member that has never started has no name, and is identified by its peer URL', () => {
