@@ -4,7 +4,7 @@ import { initialSettings } from '../../../src/features/cluster/init/settings.ts'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { atLeast } from '../../../src/etcd/versions.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { clientsOf, leadership } from '../support/cluster.ts'
 import { damage, expectRepaired, rightValue, untilCorrupt, writeRightValue } from '../support/damage.ts'
@@ -18,10 +18,7 @@ const long = { timeout: 600_000 }
 const patience = { timeout: 90_000, interval: 1000 }
 let site: Site
 
-afterEach(async () => {
-  site.remove()
-  await labReset(hosts)
-})
+afterEach(() => site.remove())
 
 async function deepStatus(): Promise<ClusterStatus> {
   return JSON.parse((await site.run('status --deep')).stdout) as ClusterStatus

@@ -1,18 +1,16 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, labHost, labReset, labUp, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import type { Site } from '../support/site.ts'
+import { newSite, type Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
 import { cases } from '../support/tier.ts'
 
 const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.16')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
-
-beforeAll(() => labUp({ hosts: 4 }))
 
 function addresses(nodes: Partial<Record<NodeName, NodeName>>): Record<string, { address: string }> {
   return Object.fromEntries(Object.entries(nodes).map(([name, at]) => [name, { address: labHost(at).address }]))
@@ -31,14 +29,13 @@ function expectRefused(run: Run, ...words: string[]): void {
 
 describe('the inventory gives node1 the address of node3', () => {
   beforeAll(async () => {
-    site = await newCluster(hosts)
+    await labReset([...hosts, 'node4'])
+    site = await newSite({ nodes: hosts })
+    await expectDone(site.run('up'))
     site.edit({ nodes: addresses({ node1: 'node3', node2: 'node2' }) })
-  }, 120_000)
-
-  afterAll(async () => {
-    site.remove()
-    await labReset(hosts)
   })
+
+  afterAll(() => site.remove())
 
   test('no command removes or stops a member, and the refusal names both members', { timeout: 120_000 }, async () => {
     const before = await members('node2')
@@ -90,7 +87,7 @@ describe.each(cases(['3.6.16'], otherVersions).map((version) => ({ version })))(
 
     afterAll(async () => {
       site.remove()
-      await labReset(four)
+      await labReset(['node4'])
     })
 
     test(

@@ -1,0 +1,93 @@
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
+import { startRecorder } from '../../instruments/recorder.ts'
+import { hostOutput, killHost, labHost, labReset, onHost, startHost, type NodeName } from '../../lab/lab.ts'
+import { clientsAt } from '../support/cluster.ts'
+import { message } from '../support/message.ts'
+import { eventsOf, eventText, expectDone, problemText } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { untilHealthy } from '../support/until-healthy.ts'
+import { expectIntact, listedMembers, nodesOf } from './members.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+let site: Site
+
+beforeAll(async () => {
+  await labReset([...hosts, 'node4'])
+  site = await newSite({ nodes: hosts })
+  await expectDone(site.run('up'))
+})
+
+afterAll(async () => {
+  site.remove()
+  await labReset(['node4'])
+})
+
+test('a member without data does not start as a new one when its host boots, and up and restart name member replace', async () => {
+  await hostOutput('node2', 'systemctl stop etcd; rm -rf /var/lib/etcd/member')
+  await killHost('node2')
+  await startHost('node2')
+  await untilHealthy(async () => (await onHost('node2', 'journalctl -u etcd -b')).stdout.includes('refusing to start'))
+  await untilHealthy(async () => (await onHost('node2', 'ss -ltn | grep :22')).code === 0)
+  const restart = await site.run(['restart', '--on', 'node2', '--yes'])
+  for (const run of [restart, await site.run('up')]) {
+    expect(run.code, eventText(run)).toBe(3)
+    expect(problemText(run)).toMatch(/etcd-deploy member replace node2/)
+  }
+  message('a restart of a member without data', restart)
+  expect(await hostOutput('node2', 'ls -A /var/lib/etcd')).toBe('')
+})
+
+test('member replace rebuilds that member with a new ID, and asks no question', async () => {
+  const idOf = async () => (await listedMembers('node1')).find(({ name }) => name === 'node2')?.id
+  const before = await idOf()
+  await replaceUnderLoad('node2')
+  expect(await idOf()).not.toBe(before)
+  await expectIntact(site, hosts)
+})
+
+test('member replace asks before it renames the data of a member whose host is alive', async () => {
+  const refused = await site.run(['member replace', 'node3'])
+  expect(refused.code, refused.stdout).toBe(3)
+  await replaceUnderLoad('node3', '--yes')
+  expect(await hostOutput('node3', 'ls /var/lib/etcd')).toMatch(/^member\.\d{4}-/m)
+  await expectIntact(site, hosts)
+})
+
+test('member replace --with moves a member from a dead host to another one, and edits the inventory', async () => {
+  await killHost('node3')
+  // The dead member may have been the leader.
+  for (const host of ['node1', 'node2'] as const) {
+    const health = 'etcdctl --endpoints=https://127.0.0.1:2379 endpoint health'
+    await untilHealthy(async () => (await onHost(host, health)).code === 0)
+  }
+  const { address } = labHost('node4')
+  await replaceUnderLoad('node3', '--with', address, '--yes')
+  expect(await hostOutput('node1', 'etcdctl member list')).toContain(`https://${address}:2380`)
+  await expectIntact(site, hosts, ['node1', 'node2', 'node4'])
+  await expectDone(site.run('status'))
+})
+
+test('if two of three hosts lost their data, no command forms a second cluster, with or without pki/', async () => {
+  const emptied: NodeName[] = ['node2', 'node4']
+  await labReset(emptied)
+  const up = await site.run('up')
+  expect(up.code, eventText(up)).toBe(3)
+  expect(eventsOf(up, 'change-begin')).toEqual([])
+  message('two of three hosts are new', up)
+  const other = await newSite({ nodes: hosts })
+  onTestFinished(() => other.remove())
+  other.edit({ nodes: { ...nodesOf('node1', 'node2'), node3: { address: labHost('node4').address } } })
+  const withoutPki = await other.run(['up', '--yes'])
+  expect(withoutPki.code, eventText(withoutPki)).toBe(3)
+  expect(eventsOf(withoutPki, 'change-begin')).toEqual([])
+  for (const host of emptied) expect((await onHost(host, 'pidof etcd; ls -d /var/lib/etcd /etc/etcd')).stdout).toBe('')
+})
+
+async function replaceUnderLoad(name: NodeName, ...options: string[]): Promise<void> {
+  const recorder = await startRecorder(await clientsAt(site, { [name]: undefined }))
+  const run = await site.run(['member replace', name, ...options])
+  const report = await recorder.stop()
+  expect(run.code, eventText(run)).toBe(0)
+  expectUnharmed(report)
+}
