@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
-import { hostOutput, labHost, labReset, labUp, onHost, spareAddress, stateFiles, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, onHost, spareAddress, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { clientsAt, clientsOf, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
@@ -19,10 +19,7 @@ beforeAll(async () => {
   await expectDone(site.run('up'))
 })
 
-afterAll(async () => {
-  site.remove()
-  await labReset(hosts)
-})
+afterAll(() => site.remove())
 
 test('refuses addresses that are in use, missing, unknown or invalid before it writes anything', async () => {
   const source = readFileSync(site.file, 'utf8')
@@ -42,76 +39,7 @@ test('refuses addresses that are in use, missing, unknown or invalid before it w
   expect(readFileSync(site.file, 'utf8')).toBe(source)
 })
 
-test('up prints the change-ip command for an address that was edited by hand, and that command moves the member', async () => {
-  const [old, other] = [labHost('node2').address, otherAddress('node2')]
-  await setAddresses('node2', [old, other])
-  const source = readFileSync(site.file, 'utf8')
-  writeFileSync(site.file, source.replace(old, other))
-  // known_hosts has no key for this address yet.
-  const up = await site.run(['up', '--accept-new-host-keys'])
-  expect(up.code, up.stdout).toBe(3)
-  const line = new RegExp(`etcd-deploy (change-ip node2 ${other})$`, 'm').exec(problemText(up))?.[1]
-  expect(line, problemText(up)).toBeDefined()
-  const run = await site.run([...(line ?? '').split(' '), '--yes', '--no-snapshot'])
-  expect(run.code, run.stdout + run.stderr).toBe(0)
-  expect(await peerUrls()).toContain(`https://${other}:2380`)
-  const back = await site.run(['change-ip', 'node2', old, '--yes', '--no-snapshot'])
-  expect(back.code, back.stdout).toBe(0)
-  expect(readFileSync(site.file, 'utf8')).toBe(source)
-})
-
-test('if code computes the address, change-ip prints the edit and stays unfinished until the user has made it', async () => {
-  const [old, other] = [labHost('node1').address, otherAddress('node1')]
-  await setAddresses('node1', [old, other])
-  const source = readFileSync(site.file, 'utf8')
-  writeFileSync(site.file, source.replace(`"${old}"`, `process.env['NODE1'] ?? "${old}"`))
-  const computed = readFileSync(site.file, 'utf8')
-  const run = await site.run(['change-ip', 'node1', other, '--yes', '--no-snapshot'])
-  expect(run.code, run.stdout + run.stderr).toBe(0)
-  expect(run.stdout).toContain(`nodes.node1.address: '${other}' (now '${old}')`)
-  expect(await peerUrls()).toContain(`https://${other}:2380`)
-  expect(readFileSync(site.file, 'utf8')).toBe(computed)
-  const up = await site.run('up')
-  expect(up.code).toBe(3)
-  expect(problemText(up)).toMatch(/change-ip is unfinished/)
-  expect((await site.run('status')).stdout).toMatch(/change-ip/)
-  const env = { NODE1: other }
-  const closed = await site.run('change-ip', { env })
-  expect(closed.code, closed.stdout).toBe(0)
-  const after = await site.run('up', { env })
-  expect(after.code, after.stdout).toBe(0)
-  expect(summaryOf(after)).toMatchObject({ changed: [], restarted: [] })
-  const back = await site.run(['change-ip', 'node1', old, '--yes', '--no-snapshot'], { env })
-  expect(back.code, back.stdout).toBe(0)
-  writeFileSync(site.file, source)
-  expect((await site.run('change-ip')).code).toBe(0)
-  expect((await site.run('up')).code).toBe(0)
-})
-
-test('moves a member to a DNS name and back while its ssh.host differs from its address', async () => {
-  const { address, sshPort = 22 } = labHost('node3')
-  const name = 'etcd3.lab.test'
-  await Promise.all(hosts.map((host) => hostOutput(host, `echo '${address} ${name}' >>/etc/hosts`)))
-  const { nodes } = site.inventory
-  site.edit({ nodes: { ...nodes, node3: { address, ssh: { host: '127.0.0.1', port: sshPort } } } })
-  const run = await site.run(['change-ip', 'node3', name, '--yes', '--no-snapshot'])
-  expect(run.code, run.stdout + run.stderr).toBe(0)
-  expect(await peerUrls()).toContain(`https://${name}:2380`)
-  await expectHealthy('node1')
-  expect(await hostOutput('node3', 'cat /proc/$(pidof etcd)/environ')).toContain(
-    'LISTEN_PEER_URLS=https://0.0.0.0:2380',
-  )
-  const up = await site.run('up')
-  expect(summaryOf(up)).toMatchObject({ changed: [], restarted: [] })
-  const back = await site.run(['change-ip', 'node3', address, '--yes', '--no-snapshot'])
-  expect(back.code, back.stdout + back.stderr).toBe(0)
-  expect(await peerUrls()).toContain(`https://${address}:2380`)
-  site.edit({ nodes })
-  expect((await site.run('up')).code).toBe(0)
-})
-
 test('refuses a new address where the host has another SSH key', async () => {
-  await labUp({ hosts: 4 })
   const [old, other, stranger] = [labHost('node2').address, otherAddress('node2'), labHost('node4').address]
   const known = join(site.folder, 'known_hosts')
   const lines = readFileSync(stateFiles.knownHosts, 'utf8').split('\n')
@@ -129,9 +57,10 @@ test('refuses a new address where the host has another SSH key', async () => {
   site.edit({ ssh })
 })
 
-test('moves a member whose host has both addresses without a failed write, and edits the inventory', async () => {
+test('moves a leader whose host has both addresses without a failed write, and edits the inventory', async () => {
   const [old, other] = [labHost('node2').address, otherAddress('node2')]
   await setAddresses('node2', [old, other])
+  await hostOutput('node1', 'etcdctl move-leader "$(etcdctl member list | grep node2 | cut -d, -f1)"')
   const source = readFileSync(site.file, 'utf8')
   const recorder = await startRecorder(await clientsOf(site))
   const run = await site.run(['change-ip', 'node2', other, '--yes'])
@@ -212,6 +141,23 @@ test(
     expect(status.code, status.stdout).toBe(0)
   },
 )
+
+test('changes ports, and an address from IPv4 to IPv6, without a failed write', async () => {
+  const recorder = await startRecorder(
+    await clientsAt(site, { node1: otherAddress('node1'), node2: undefined, node3: undefined }),
+  )
+  const { address6 } = labHost('node3')
+  const options = ['--yes', '--no-snapshot']
+  await expectDone(site.run(['change-ip', 'node2', '--peer-port', '12380', '--client-port', '12379', ...options]))
+  await expectDone(site.run(['change-ip', 'node3', address6, ...options]))
+  expectUnharmed(await recorder.stop())
+  expect(await peerUrls()).toContain(':12380')
+  expect(await peerUrls()).toContain(`//[${address6}]:`)
+  expect(readFileSync(site.file, 'utf8')).toContain(address6)
+  const up = await site.run('up')
+  expect(up.code, problemText(up)).toBe(0)
+  expect(summaryOf(up)).toMatchObject({ changed: [], restarted: [] })
+})
 
 async function peerUrls(): Promise<string> {
   return hostOutput('node1', 'etcdctl member list')

@@ -1,34 +1,46 @@
-import { beforeEach, afterAll, afterEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const map = hosts.map((host) => `${labHost(host).address}=${otherAddress(host)}`).join(',')
+const ownAddress = (host: NodeName): string => labHost(host).address
+const map = hosts.map((host) => `${otherAddress(host)}=${ownAddress(host)}`).join(',')
 
 describe('changed addresses', () => {
   let site: Site
 
-  beforeEach(async () => {
-    await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address])))
-    site = await newCluster(hosts)
+  beforeAll(async () => {
+    await labReset([...hosts, 'node4'])
+    site = await newSite({ nodes: hosts })
+    await expectDone(site.run('up'))
     await hostOutput('node1', 'etcdctl put kept yes')
   })
-  afterEach(() => site.remove())
-  afterAll(async () => {
-    await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address])))
-    await labReset(hosts)
+  afterAll(() => site.remove())
+
+  test("an address of a host without etcd: the message names the member's address, and no member is replaced", async () => {
+    const { nodes } = site.inventory
+    onTestFinished(() => site.edit({ nodes }))
+    site.edit({ nodes: { ...nodes, node3: { address: labHost('node4').address } } })
+    const members = await hostOutput('node1', 'etcdctl member list')
+    const up = await site.run('up')
+    expect(up.code, eventText(up)).toBe(3)
+    expect(problemText(up)).toMatch(/etcd knows node3 at [^]*correct the address/)
+    expect(problemText(up)).not.toMatch(/data is gone/)
+    const replace = await site.run(['member replace', 'node3', '--no-snapshot'])
+    expect(replace.code, eventText(replace)).toBe(3)
+    expect(problemText(replace)).toMatch(/it may serve there/)
+    expect(await hostOutput('node1', 'etcdctl member list')).toBe(members)
   })
 
   test('of a stopped cluster: up names change-ip for the edited inventory and changes nothing', async () => {
     await expectDone(site.run(['stop', '--yes']))
-    await renumber()
-    editByHand()
+    await renumber(otherAddress)
+    editByHand(otherAddress)
     const before = await footprints(hosts)
     // known_hosts has no keys for these addresses yet.
     const up = await site.run(['up', '--accept-new-host-keys'])
@@ -41,12 +53,14 @@ describe('changed addresses', () => {
 
   test('during a paused CA rotation: change-ip works, and the rotation can be completed', async () => {
     await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
-    await renumber()
+    await renumber(ownAddress)
     const moved = await site.run(['change-ip', '--map', map, '--yes'])
     expect(moved.code, eventText(moved)).toBe(0)
     expect(moved.stdout).toMatch(/rotate-certs --ca is still unfinished/)
     await expectDone(site.run(['rotate-certs', '--ca', '--continue', '--no-pause']))
     await expectIntact()
+    // The command has edited the file, which `site` does not know.
+    editByHand(ownAddress)
   })
 
   test('after another controller finished change-ip, the first one no longer reports it as unfinished', async () => {
@@ -70,26 +84,12 @@ describe('changed addresses', () => {
     other.remove()
   })
 
-  test("an address of a host without etcd: the message names the member's address, and no member is replaced", async () => {
-    await labReset(['node4'])
-    site.edit({ nodes: { ...site.inventory.nodes, node3: { address: labHost('node4').address } } })
-    const members = await hostOutput('node1', 'etcdctl member list')
-    const up = await site.run('up')
-    expect(up.code, eventText(up)).toBe(3)
-    expect(problemText(up)).toMatch(/etcd knows node3 at [^]*correct the address/)
-    expect(problemText(up)).not.toMatch(/data is gone/)
-    const replace = await site.run(['member replace', 'node3', '--no-snapshot'])
-    expect(replace.code, eventText(replace)).toBe(3)
-    expect(problemText(replace)).toMatch(/it may serve there/)
-    expect(await hostOutput('node1', 'etcdctl member list')).toBe(members)
-  })
-
-  async function renumber(): Promise<void> {
-    await Promise.all(hosts.map((host) => setAddresses(host, [otherAddress(host)])))
+  async function renumber(to: typeof ownAddress): Promise<void> {
+    await Promise.all(hosts.map((host) => setAddresses(host, [to(host)])))
   }
 
-  function editByHand(): void {
-    site.edit({ nodes: Object.fromEntries(hosts.map((host) => [host, { address: otherAddress(host) }])) })
+  function editByHand(to: typeof ownAddress): void {
+    site.edit({ nodes: Object.fromEntries(hosts.map((host) => [host, { address: to(host) }])) })
   }
 
   async function expectIntact(): Promise<void> {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { createPki } from '../../../src/pki/open.ts'
 import type { PkiStore } from '../../../src/pki/store.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
@@ -8,32 +8,26 @@ import { servedSerials, startTimes } from '../support/served-certificates.ts'
 import { message } from '../support/message.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
+import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const dayMs = 86_400_000
 const yearMs = 365 * dayMs
+const sites: Site[] = []
+let site: Site
 
-test('rotate-certs restores a cluster that lost its quorum because all certificates expired', async () => {
-  const site = await siteOn(hosts)
-  expect((await site.run('up')).code).toBe(0)
-  await hostOutput('node1', 'etcdctl put kept through-it-all')
-  const expiry = await issueAgain(await storeOf(site), 25)
-  expect((await site.run('up')).code).toBe(0)
-  await expiredAndRestarted(expiry)
-  const started = await startTimes(hosts)
-  const run = await site.run('rotate-certs')
-  expect(run.code, run.stdout).toBe(0)
-  expect(await startTimes(hosts)).toEqual(started)
-  await expectBack(site)
+afterAll(() => {
+  for (const each of sites) each.remove()
 })
 
 test.each(['the quorum is lost', 'open connections still work'] as const)(
   'the CA has expired too, and %s: rotate-certs names --ca, which restores the cluster',
   async (and) => {
-    const site = await siteOn(hosts)
+    await labReset(hosts)
+    site = await newSite({ nodes: hosts })
+    sites.push(site)
     // This CA is valid for a year, which is almost over.
-    const end = Date.now() + 45_000
+    const end = Date.now() + 30_000
     const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 365 } as const
     const store = await createPki(site.pki, 'test', tls, yearBefore(end))
     expect((await site.run('up')).code).toBe(0)
@@ -60,22 +54,27 @@ test.each(['the quorum is lost', 'open connections still work'] as const)(
     const after = await storeOf(site)
     expect(after.trusted).toEqual([after.generation])
     expect(after.ca().notAfter.getTime()).toBeGreaterThan(Date.now() + yearMs)
-    await expectBack(site)
+    await expectBack()
   },
 )
 
-async function siteOn(on: NodeName[]): Promise<Site> {
-  await labReset(on)
-  const site = await newSite({ nodes: on })
-  onTestFinished(site.remove)
-  return site
-}
+test('rotate-certs restores a cluster that lost its quorum because all certificates expired', async () => {
+  const expiry = await issueAgain(await storeOf(site), 15)
+  await expectDone(site.run('up'))
+  await expiredAndRestarted(expiry)
+  const started = await startTimes(hosts)
+  await expectDone(site.run('rotate-certs'))
+  expect(await startTimes(hosts)).toEqual(started)
+  await expectBack()
+})
 
 /** Issues the same certificates again, valid for the given number of seconds. Returns when they expire. */
 async function issueAgain(store: PkiStore, seconds: number): Promise<number> {
   const notBefore = new Date(Date.now() - 300_000)
   const days = (300 + seconds) * (1000 / dayMs)
-  const leaves = store.issued.flatMap(({ name, kind }) => store.leaf(name, kind) ?? [])
+  const leaves = [...new Map(store.issued.map((each) => [`${each.name} ${each.kind}`, each])).values()].flatMap(
+    ({ name, kind }) => store.leaf(name, kind) ?? [],
+  )
   const issued = await store.issue(
     leaves.map(({ name, kind, certificate }) => {
       const { dnsNames, ipAddresses, name: subject } = certificate
@@ -90,10 +89,11 @@ async function expiredAndRestarted(expiryMs: number): Promise<void> {
   await sleep(expiryMs - Date.now() + 1000)
   await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl restart --no-block etcd')))
   await sleep(3000)
-  for (const host of hosts) expect((await onHost(host, 'etcdctl endpoint health')).code, host).not.toBe(0)
+  const answers = await Promise.all(hosts.map((host) => onHost(host, 'etcdctl --command-timeout=2s endpoint health')))
+  expect(answers.map(({ code }) => code)).not.toContain(0)
 }
 
-async function expectBack(site: Site): Promise<void> {
+async function expectBack(): Promise<void> {
   await expectHealthy('node3')
   expect(await hostOutput('node3', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
   expect(new Set(Object.values(await servedSerials(hosts))).size).toBe(2 * hosts.length)

@@ -19,8 +19,13 @@ import { mustRun } from '../../lab/process.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { minorOf } from '../../lab/releases/versions.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
+import { cases } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
+const releases = cases(
+  ready.filter(({ version }) => version === '3.6.16'),
+  ready.filter(({ version }) => version !== '3.6.16'),
+)
 const names = ['node1', 'node2', 'node3']
 const notBefore = new Date(Date.now() - 300_000)
 const folder = mkdtempSync(join(tmpdir(), 'pki-etcd-'))
@@ -33,7 +38,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true })
 })
 
-describe.each(ready)(
+describe.each(releases)(
   'etcd $version on loopback, mutual TLS, empty revocation lists from the first boot',
   ({ version, tarball }) => {
     test('accepts clients with a certificate of the CA until it is revoked', async () => {

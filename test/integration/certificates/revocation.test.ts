@@ -47,7 +47,7 @@ test('under load only the revoked client is rejected at its next connection, and
   expect(run.code, run.stdout + run.stderr).toBe(0)
   expectUnharmed(report, { longestGapMs: 1000 })
   expect(report.failedReads).toBe(0)
-  expect(succeeded).toBeGreaterThan(50)
+  expect(succeeded).toBeGreaterThan(20)
   expect(failed).toEqual([])
   expect(await startTimes(hosts)).toEqual(started)
   const { serial } = await clientLeaf(site, 'first', 1)

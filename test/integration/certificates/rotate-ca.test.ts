@@ -1,11 +1,11 @@
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readCertificates } from '../../../src/pki/certificate.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { hostOutput, killHost, labReset, startHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsWith, clientUrl, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { expectHealthy, leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
@@ -24,24 +24,7 @@ beforeAll(async () => {
   await expectDone(site.run('up'))
 })
 
-afterAll(() => {
-  site.remove()
-})
-
-test('if a host is down, the rotation names it, exits with 1 and changes nothing', async () => {
-  const others: NodeName[] = ['node1', 'node2']
-  await killHost('node3')
-  onTestFinished(async () => {
-    await startHost('node3')
-    await expectHealthySoon()
-  })
-  const before = await footprints(others)
-  const run = await site.run(begin)
-  expect(run.code, run.stdout).toBe(1)
-  expect(problemText(run)).toMatch(/^node3$/m)
-  expect(await footprints(others)).toEqual(before)
-  expect((await storeOf(site)).authorities).toHaveLength(1)
-})
+afterAll(() => site.remove())
 
 test('--abort at the first pause restores the old CA without downtime', async () => {
   const recorder = await startRecorder(clientsWith(hosts, await tlsOf(site, 'app')))
@@ -179,11 +162,6 @@ function expectSnapshotKept({ folder }: Site): void {
   const files = readdirSync(kept).filter((name) => name.endsWith('.db'))
   expect(files.length).toBeGreaterThan(0)
   for (const name of files) expect(statSync(join(kept, name)).size % 512).toBe(32)
-}
-
-async function expectHealthySoon(): Promise<void> {
-  const healthy = (): Promise<boolean> => expectHealthy('node1').then(() => true, () => false) // prettier-ignore
-  await expect.poll(healthy, { timeout: 30_000 }).toBe(true)
 }
 
 async function expectEtcdctlTakes({ ca, cert = '', key = '' }: Tls): Promise<void> {

@@ -1,8 +1,8 @@
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { openPki } from '../../../src/pki/open.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { hostOutput, labReset, labUp, nodes } from '../../lab/lab.ts'
+import { hostOutput, labReset, nodes } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
@@ -14,11 +14,10 @@ const cells = versions.flatMap((version) => [3, 5].map((members) => [version, me
 const { skipped } = await prepareReleases()
 const gaps: string[] = []
 
-beforeAll(async () => {
-  await labUp({ hosts: Math.max(...cells.map(([, members]) => members)) })
+afterAll(async () => {
+  console.log(gaps.join('\n'))
+  await labReset(['node4', 'node5'])
 })
-
-afterAll(() => console.log(gaps.join('\n')))
 
 describe.each(cells)('etcd %s, %i members', (version, members) => {
   const missing = skipped.find((each) => each.version === version)

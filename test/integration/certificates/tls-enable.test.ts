@@ -24,7 +24,10 @@ describe.each(cases(['3.6.16'], otherVersions))('etcd %s', (version) => {
     site = await plainSite(hosts, version)
   })
 
-  afterAll(() => site.remove())
+  afterAll(async () => {
+    site.remove()
+    if (hosts.length > 3) await labReset(hosts.slice(3))
+  })
 
   test('before: up with an edited inventory changes nothing, and names the command', async () => {
     const source = readFileSync(site.file, 'utf8')

@@ -1,13 +1,13 @@
 import { rootCertificates } from 'node:tls'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import type { DeliverOptions } from '../../../src/inventory/define.ts'
 import { bundleOf } from '../../../src/pki/certificate.ts'
-import { cutPort, healPorts, hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { cutPort, healPorts, hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { eventsOf, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { members } from './programs.ts'
+import { withHosts } from './with-hosts.ts'
 
 const outside = labHost('node4').address
 const machines: NodeName[] = ['node4', 'node1']
@@ -20,17 +20,6 @@ function deliver(keys: Partial<DeliverOptions> = {}, days = 365): void {
   const to = [{ host: outside, timeouts: { connect: '8s' as const } }, 'node1']
   const all = { to, directory: '/etc/app/etcd', owner: 'ops', reloadWith: ['sh', '-c', reload], ...keys }
   site.edit({ tls: { clients: { app: { cn: 'app', days, deliver: all } } } })
-}
-
-function withHosts(nodes: NodeName[]): void {
-  beforeAll(async () => {
-    await labReset([...nodes, 'node4'])
-    site = await newSite({ nodes })
-  })
-  afterAll(async () => {
-    site.remove()
-    await labReset(['node1', 'node4'])
-  })
 }
 
 /** Returns the log of each machine since the last call. */
@@ -51,7 +40,7 @@ async function expectDelivered(hosts = machines): Promise<void> {
 }
 
 describe('delivery', () => {
-  withHosts(['node1'])
+  withHosts(['node1'], (made) => (site = made))
 
   test('plan shows it, and up installs the files on a node and on another machine', async () => {
     deliver({}, 10)
@@ -131,10 +120,10 @@ describe('delivery', () => {
   })
 })
 
-describe('tls enable', () => {
-  withHosts(['node1'])
+describe('tls enable and a CA rotation', () => {
+  withHosts(['node1'], (made) => (site = made))
 
-  test('delivers before it turns off http', { timeout: 240_000 }, async () => {
+  test('tls enable delivers before it turns off http', { timeout: 240_000 }, async () => {
     deliver({ to: ['node1'], reloadWith: ['sh', '-c', 'grep LISTEN_CLIENT /etc/etcd/etcd.env >/run/listeners'] })
     site.edit({ tls: { ...site.inventory.tls, mode: 'off' } })
     await expectDone(site.run('up'))
@@ -142,26 +131,27 @@ describe('tls enable', () => {
     await expectDelivered(['node1'])
     expect(await hostOutput('node1', 'cat /run/listeners')).toContain('http://')
   })
-})
 
-describe('a CA rotation', () => {
-  withHosts(members)
-  const rotate = (...more: string[]) => site.run(['rotate-certs', '--ca', '--no-snapshot', ...more])
+  const rotate = (...more: string[]) => site.run(['rotate-certs', '--ca', '--no-snapshot', '--allow-downtime', ...more])
 
-  test('pauses while a reload fails, and --abort delivers the old bundle again', { timeout: 400_000 }, async () => {
-    deliver()
-    await expectDone(site.run('up'))
-    await hostOutput('node4', 'touch /run/broken')
-    const paused = await rotate()
-    expect(summaryOf(paused).pausedAfter).toBe('members trust the old and the new CA')
-    expect(notesOf(paused)).toContain('the pause is needed: a delivery has failed')
-    await hostOutput('node4', 'rm /run/broken')
-    await expectDone(rotate('--abort'))
-    await expectDelivered()
-    expect(await reloads()).toEqual(['11', '11'])
-  })
+  test(
+    'the rotation pauses while a reload fails, and --abort delivers the old bundle again',
+    { timeout: 400_000 },
+    async () => {
+      deliver()
+      await expectDone(site.run('up'))
+      await hostOutput('node4', 'touch /run/broken')
+      const paused = await rotate()
+      expect(summaryOf(paused).pausedAfter).toBe('members trust the old and the new CA')
+      expect(notesOf(paused)).toContain('the pause is needed: a delivery has failed')
+      await hostOutput('node4', 'rm /run/broken')
+      await expectDone(rotate('--abort'))
+      await expectDelivered()
+      expect(await reloads()).toEqual(['11', '11'])
+    },
+  )
 
-  test('needs no pause if every client is reloaded', { timeout: 400_000 }, async () => {
+  test('the rotation needs no pause if every client is reloaded', { timeout: 400_000 }, async () => {
     const run = await rotate()
     expect([run.code, eventsOf(run, 'pause')]).toEqual([0, []])
     expect((await storeOf(site)).trusted).not.toContain(1)

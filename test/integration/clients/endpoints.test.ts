@@ -5,9 +5,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { mustRun } from '../../lab/process.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
-import { labReset } from '../../lab/lab.ts'
+import { hostOutput, labReset } from '../../lab/lab.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { notesOf } from '../support/run-events.ts'
+import { cases } from '../support/tier.ts'
+import { debianMissing } from '../../lab/debian.ts'
+import { installEtcdctl, installPackages, settingsFor } from './programs.ts'
 
 let site: Site
 let notes = ''
@@ -17,7 +20,7 @@ beforeAll(async () => {
   await labReset(['node1', 'node2', 'node3'])
   site = await newSite({
     nodes: ['node1', 'node2', 'node3'],
-    tls: { clients: { apiserver: { cn: 'kube-apiserver-etcd-client' } } },
+    tls: { sans: ['etcd.lab.test', '*.etcd.lab.test'], clients: { apiserver: { cn: 'kube-apiserver-etcd-client' } } },
   })
   const up = await site.run('up')
   expect(up.code, up.stdout).toBe(0)
@@ -69,3 +72,34 @@ test('the flags for kube-apiserver name files that certs export writes, and memb
   const access = [`--endpoints=${servers}`, `--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`]
   expect(await mustRun(join(tools, 'etcdctl'), [...access, 'put', 'a', 'b'])).toBe('OK\n')
 })
+
+test.runIf(debianMissing() === undefined)(
+  'etcdctl finds the members by the printed SRV records',
+  { timeout: 600_000 },
+  async () => {
+    await installPackages('node1', ['dnsmasq-base'])
+    const start = `cat >/etc/dnsmasq.conf; echo nameserver 127.0.0.1 >/etc/resolv.conf
+      dnsmasq --no-resolv --local=/test/ --bind-interfaces --listen-address=127.0.0.1`
+    await hostOutput('node1', start, forDnsmasq(await settingsFor(site, 'dns')))
+    // Without records, etcdctl would use the member on its own host.
+    await hostOutput('node1', 'iptables -A OUTPUT -p tcp -d 127.0.0.1 --dport 2379 -j DROP')
+    const others = (await prepareReleases()).ready
+      .map(({ version }) => version)
+      .filter((each) => each !== site.inventory.version)
+    for (const version of cases([site.inventory.version], others)) {
+      const etcdctl = `${await installEtcdctl('node1', version)} --cacert ca.crt --cert admin.crt --key admin.key`
+      for (const insecure of [true, false]) {
+        const flags = `--discovery-srv etcd.lab.test --insecure-discovery=${insecure}`
+        const answer = await hostOutput('node1', `cd /etc/etcd-admin; ${etcdctl} ${flags} put a b 2>&1 || :`)
+        expect.soft(answer, `${version} ${flags}`).toMatch(/^OK$/m)
+      }
+    }
+  },
+)
+
+/** dnsmasq reads no zone files. */
+function forDnsmasq(zone: string): string {
+  return zone
+    .replaceAll(/^(\S+)\. \d+ IN SRV (\d+) (\d+) (\d+) (\S+)\.$/gm, 'srv-host=$1,$5,$4,$2,$3')
+    .replaceAll(/^(\S+)\. \d+ IN A (\S+)$/gm, 'host-record=$1,$2')
+}

@@ -71,25 +71,31 @@ for (const [kind, options] of kinds)
       expect(await hostOutput('node4', `cd /etc/haproxy/etcd; ${etcdctl} ${flags} put a b`)).toBe('OK\n')
     })
 
-    test('while each member restarts, only requests on its own connections fail', { timeout: 400_000 }, async () => {
-      await start('--listen', address)
-      const { term } = await leadership('node1')
-      for (const member of members) {
-        const stopping = await failuresDuring(tls, () => hostOutput(member, 'systemctl stop etcd'))
-        const afterwards = await failuresDuring(tls, async () => {
-          await expect.poll(checks, patience).toMatch(new RegExp(`,${member},.*,DOWN,`))
-          await hostOutput(member, 'systemctl start etcd')
-          await expect.poll(inUse, patience).toEqual(members)
-        })
-        for (const port of [...stopping, ...afterwards]) await expect.poll(() => memberOf(port), patience).toBe(member)
-        // haproxy also closes a connection that it is just trying at the member when it marks the member as down.
-        expect(afterwards.length).toBeLessThan(3)
-      }
-      const restarting = await failuresDuring(tls, () => hostOutput('node1', 'systemctl restart etcd'))
-      for (const port of restarting) await expect.poll(() => memberOf(port), patience).toBe('node1')
-      await expect.poll(inUse, patience).toEqual(members)
-      expect((await leadership('node1')).term).toBeGreaterThan(term)
-    })
+    test(
+      'while a follower and the leader restart, only requests on its own connections fail',
+      { timeout: 400_000 },
+      async () => {
+        await start('--listen', address)
+        const { leader, term } = await leadership('node1')
+        const follower = leader === 'node3' ? 'node2' : 'node3'
+        for (const member of [follower, leader as NodeName] as const) {
+          const stopping = await failuresDuring(tls, () => hostOutput(member, 'systemctl stop etcd'))
+          const afterwards = await failuresDuring(tls, async () => {
+            await expect.poll(checks, patience).toMatch(new RegExp(`,${member},.*,DOWN,`))
+            await hostOutput(member, 'systemctl start etcd')
+            await expect.poll(inUse, patience).toEqual(members)
+          })
+          for (const port of [...stopping, ...afterwards])
+            await expect.poll(() => memberOf(port), patience).toBe(member)
+          // haproxy also closes a connection that it is just trying at the member when it marks the member as down.
+          expect(afterwards.length).toBeLessThan(3)
+        }
+        const restarting = await failuresDuring(tls, () => hostOutput('node1', 'systemctl restart etcd'))
+        for (const port of restarting) await expect.poll(() => memberOf(port), patience).toBe('node1')
+        await expect.poll(inUse, patience).toEqual(members)
+        expect((await leadership('node1')).term).toBeGreaterThan(term)
+      },
+    )
 
     test('closes the connections to a leader that hangs, and keeps the silent ones to the others', async () => {
       const sessions = new Map<string, ClientHttp2Session>()

@@ -1,28 +1,18 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { allowReboots } from '../support/reboots.ts'
 import { eventsOf, expectDone, problemText, summaryOf } from '../support/run-events.ts'
-import { newSite, type Site } from '../support/site.ts'
+import { type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
+import { withHosts } from './with-hosts.ts'
 
 const outside = labHost('node4').address
 const reload = ['sh', '-c', 'test ! -e /run/broken && echo >>/run/reloads']
 let site: Site
-
-function withHosts(nodes: NodeName[]): void {
-  beforeAll(async () => {
-    await labReset([...nodes, 'node4'])
-    site = await newSite({ nodes })
-  })
-  afterAll(async () => {
-    site.remove()
-    await labReset([...nodes, 'node4'])
-  })
-}
 
 function deliver(reloadWith = reload, more = {}): void {
   const app = { cn: 'app', deliver: { to: [outside, 'node1'], directory: '/etc/app', reloadWith } }
@@ -38,7 +28,7 @@ const serverCertificate = (): Promise<string> => hostOutput('node1', 'cat /etc/e
 const silence = { code: 0, stdout: '', stderr: '' }
 
 describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
-  withHosts(['node1'])
+  withHosts(['node1'], (made) => (site = made))
   const rotate = (...more: string[]) => site.run(['rotate-certs', '--ca', '--no-snapshot', '--allow-downtime', ...more])
   const byHand = { byHand: { cn: 'by-hand', days: 10 } }
 
@@ -114,7 +104,7 @@ describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
 })
 
 describe('tls enable and exec --rolling', { timeout: 200_000 }, () => {
-  withHosts(['node1', 'node2'])
+  withHosts(['node1', 'node2'], (made) => (site = made))
   const enable = (...more: string[]) => site.run(['tls enable', '--no-snapshot', '--allow-downtime', '--yes', ...more])
   const rolling = (...more: string[]) => site.run(['exec', '--rolling', '--allow-downtime', '--sudo', ...more])
 

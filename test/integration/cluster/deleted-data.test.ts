@@ -12,22 +12,12 @@ describe('deleted data', () => {
   beforeAll(async () => {
     site = await newCluster(hosts)
     await hostOutput('node1', 'for i in $(seq 50); do etcdctl put k$i v; done')
-  }, 120_000)
+  })
 
   afterAll(() => site.remove())
 
   const keys = async (host: NodeName): Promise<string> =>
     (await hostOutput(host, 'etcdctl get --prefix k --keys-only | grep -c k')).trim()
-
-  test(
-    'member replace rebuilds a member after a purge deleted its directory and account',
-    { timeout: 180_000 },
-    async () => {
-      await hostOutput('node1', 'systemctl kill -s KILL etcd; rm -rf /var/lib/etcd; userdel etcd')
-      await expectDone(site.run(['member replace', 'node1', '--yes']))
-      expect(await keys('node1')).toBe('50')
-    },
-  )
 
   test('a member without its files is never started again, as it would vote without its log', async () => {
     await hostOutput('node1', 'systemctl kill -s KILL etcd; find /var/lib/etcd -type f -delete')
@@ -38,9 +28,13 @@ describe('deleted data', () => {
     const journal = (): Promise<string> => hostOutput('node1', 'journalctl -u etcd -n 20 -o cat')
     await expect.poll(journal, { timeout: 20_000, interval: 500 }).toMatch(/refusing to start: this member was ready/)
     expect(await hostOutput('node1', 'find /var/lib/etcd -name "*.wal"')).toBe('')
+  })
+
+  test('member replace rebuilds it, also after a purge deleted its directory and account', async () => {
+    await hostOutput('node1', 'rm -rf /var/lib/etcd; userdel --force etcd')
     await expectDone(site.run(['member replace', 'node1', '--yes']))
     expect(await keys('node1')).toBe('50')
-  }, 180_000)
+  })
 
   test(
     'running members whose files were deleted are not stopped, and each is replaced without losing data',

@@ -15,8 +15,13 @@ import { checkSettings } from '../../../src/etcd/settings.ts'
 import { atLeast } from '../../../src/etcd/versions.ts'
 import { mustRun } from '../../lab/process.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { cases } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
+const releases = cases(
+  ready.filter(({ version }) => version === '3.6.16'),
+  ready.filter(({ version }) => version !== '3.6.16'),
+)
 const folder = mkdtempSync(join(tmpdir(), 'flags-etcd-'))
 const limit = pLimit(2)
 const table = Object.entries<Flag>(flags)
@@ -93,7 +98,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true })
 })
 
-describe.each(ready)('etcd $version', ({ version, tarball }) => {
+describe.each(releases)('etcd $version', ({ version, tarball }) => {
   const home = join(folder, version)
   const etcd = join(home, 'etcd')
   const present = table.filter(([, flag]) => hasFlag(flag, version))

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, labReset, labUp, type NodeName } from '../../lab/lab.ts'
-import { newestRelease } from '../../lab/releases/prepare.ts'
+import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { difference, lockIsFree, listFiles, temporaryIn } from '../kill/leftovers.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { expectHealthy } from '../support/cluster.ts'
@@ -17,10 +16,8 @@ let changes = 0
 const keys = Array.from({ length: 20 }, (_, at) => `k${at}`)
 
 beforeAll(async () => {
-  await labUp({ hosts: 3 })
-  const { version } = await newestRelease()
   await labReset(hosts)
-  site = await newSite({ nodes: hosts, version })
+  site = await newSite({ nodes: hosts })
   await expectDone(site.run('up'))
   placed = await Promise.all(hosts.map(listFiles))
   await hostOutput('node1', keys.map((key) => `etcdctl put ${key} of-${key}`).join(' && '))

@@ -3,11 +3,12 @@ import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { newSite } from '../support/site.ts'
 import { expectDone, summaryOf } from '../support/run-events.ts'
 
-const hosts: NodeName[] = ['node1', 'node2', 'node3']
-
-test.each(['deploy', 'ops'] as const)(
+test.each<['deploy' | 'ops', NodeName[]]>([
+  ['deploy', ['node1', 'node2', 'node3']],
+  ['ops', ['node1']],
+])(
   'up with the installed ssh as %s forms a cluster in which the built-in SSH client finds nothing to change',
-  async (user) => {
+  async (user, hosts) => {
     await labReset(hosts)
     const site = await newSite({ nodes: hosts, user })
     onTestFinished(() => site.remove())

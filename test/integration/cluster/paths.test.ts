@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { hostOutput, labHost, labReset, labUp, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { newSite } from '../support/site.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, summaryOf } from '../support/run-events.ts'
@@ -29,7 +29,6 @@ test(
   { timeout: 300_000 },
   async () => {
     const hosts: NodeName[] = ['node1', 'node2', 'node3']
-    await labUp({ hosts: 3 })
     await labReset(hosts)
     const site = await newSite({ nodes: hosts })
     onTestFinished(() => site.remove())

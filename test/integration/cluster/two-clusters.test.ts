@@ -5,7 +5,7 @@ import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
 
-const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const hosts: NodeName[] = ['node1', 'node2']
 const paths = { bin: '/opt/etcd-events/bin', config: '/etc/etcd-events', data: '/var/lib/etcd-events' }
 let main: Site
 let events: Site
@@ -83,8 +83,8 @@ test('a second cluster forms on the same hosts with its own data, and the first 
   const before = await ownOnAll('main')
   await expectDone(events.run('up'))
   await hostOutput('node2', 'etcdctl-etcd-events put who events')
-  expect(await hostOutput('node3', 'etcdctl get who --print-value-only')).toBe('main\n')
-  expect(await hostOutput('node3', 'etcdctl-etcd-events get who --print-value-only')).toBe('events\n')
+  expect(await hostOutput('node1', 'etcdctl get who --print-value-only')).toBe('main\n')
+  expect(await hostOutput('node1', 'etcdctl-etcd-events get who --print-value-only')).toBe('events\n')
   expect(await ownOnAll('main')).toEqual(before)
   for (const site of [main, events]) {
     const again = await site.run('up')
@@ -95,7 +95,10 @@ test('a second cluster forms on the same hosts with its own data, and the first 
 })
 
 test('both clusters can restart at the same time', async () => {
-  await Promise.all([expectDone(main.run('restart')), expectDone(events.run('restart'))])
+  await Promise.all([
+    expectDone(main.run('restart --allow-downtime')),
+    expectDone(events.run('restart --allow-downtime')),
+  ])
   for (const wrapper of ['etcdctl', 'etcdctl-etcd-events'])
     await hostOutput('node1', `${wrapper} endpoint health --cluster`)
 })

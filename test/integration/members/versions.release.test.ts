@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Recorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, killHost, labHost, labReset, labUp, nodes, onHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, killHost, labHost, labReset, nodes, onHost, type NodeName } from '../../lab/lab.ts'
 import { wantedReleases } from '../../lab/releases/versions.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -12,8 +12,6 @@ import { untilHealthy } from '../support/until-healthy.ts'
 const versions = wantedReleases.map((each): string => each.version)
 const megabytes = 200
 const hosts = nodes.slice(0, 5)
-
-beforeAll(() => labUp({ hosts: 5 }))
 
 describe.each(versions.map((version) => ({ version })))(
   `etcd $version, mutual TLS, ${megabytes} MB of data`,

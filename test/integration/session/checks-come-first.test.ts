@@ -4,11 +4,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Inventory } from '../../../src/inventory/define.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { otherAddress, setAddresses } from '../../lab/addresses.ts'
+import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { eventsOf, expectDone, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
+import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3', 'node4']
 const address = (host: NodeName): string => labHost(host).address
@@ -113,10 +115,7 @@ function onCluster(keys: Partial<Inventory>): void {
     site.edit({ backup, ...keys })
     await expectDone(site.run('up'))
   })
-  afterAll(async () => {
-    site.remove()
-    await labReset(hosts)
-  })
+  afterAll(() => site.remove())
 }
 
 const pki = { passphrase: { env: 'TEST_PASSPHRASE' } }
@@ -171,6 +170,34 @@ describe('no host changes with TLS', { timeout: 120_000 }, () => {
     ['upgrade 3.6.17 --yes --allow-downtime', ['no binaries']],
     ['exec --rolling --allow-downtime -- true', [records, 'no terminal for the downtime']],
   ])
+
+  test('space --reclaim asks before it compacts', async () => {
+    const [, revision] = /"revision":(\d+)/.exec(await hostOutput('node1', 'etcdctl put a old -w json')) ?? []
+    await hostOutput('node1', 'etcdctl put a new')
+    const before = await footprints(hosts)
+    const run = await site.run('space --reclaim --allow-downtime')
+    expect([run.code, problemText(run)]).toEqual([3, expect.stringContaining('--yes')])
+    expect(await footprints(hosts)).toEqual(before)
+    expect(await hostOutput('node1', `etcdctl get a --rev ${revision} --print-value-only`)).toBe('old\n')
+  })
+
+  describe('without quorum', () => {
+    const isHealthy = async () => (await onHost('node1', 'etcdctl --command-timeout=2s get a')).code === 0
+    beforeAll(async () => {
+      await setAddresses('node2', [otherAddress('node2')])
+      await untilHealthy(async () => !(await isHealthy()))
+    })
+    afterAll(async () => {
+      await setAddresses('node2', [address('node2')])
+      await untilHealthy(() => expectHealthy('node1').then(() => true))
+    })
+    expectNoChanges([
+      [
+        `change-ip node2 ${otherAddress('node2')} --yes`,
+        ['no passphrase', 'a read-only inventory', 'no terminal for a question'],
+      ],
+    ])
+  })
 
   test('up and run ask about the downtime before they change a host', async () => {
     const playbook = join(site.folder, 'playbook.ts')

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { writeOperation } from '../../../src/engine/operation.ts'
 import { loadInventory } from '../../../src/inventory/load.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
@@ -17,10 +17,7 @@ beforeAll(async () => {
   site = await newCluster(hosts)
 })
 
-afterAll(async () => {
-  site.remove()
-  await labReset(hosts)
-})
+afterAll(() => site.remove())
 
 /**
  * The first counted event is the lock, after the edit of the inventory. The second is the record on the hosts, before any member

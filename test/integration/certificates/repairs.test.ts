@@ -4,16 +4,18 @@ import { createPki } from '../../../src/pki/open.ts'
 import { sansOf } from '../../../src/pki/sans.ts'
 import type { StoredLeaf } from '../../../src/pki/store.ts'
 import { shakeHands } from '../../instruments/handshakes.ts'
-import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
+import { hostOutput, killHost, labHost, labReset, startHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { startTimes } from '../support/served-certificates.ts'
+import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { message } from '../support/message.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
+import { eventsOf, expectDone, stoppedMembers, summaryOf, problemText } from '../support/run-events.ts'
+import { storeOf } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const everyLeaf = hosts.flatMap((host) => [`${host} server`, `${host} peer`])
 const at = '/etc/etcd/tls'
 let site: Site
 
@@ -103,6 +105,74 @@ test('a host whose clock is earlier than its certificate is reported, and nothin
     expect(summaryOf(run).changed).toEqual([])
   }
   expect(await footprints(hosts)).toEqual(before)
+})
+
+test('--if-expiring replaces only certificates that expire soon', async () => {
+  site.edit({ tls: { leafDays: 10 } })
+  expect((await site.run(['rotate-certs', '--only', 'server', '--on', 'node1,node3'])).code).toBe(0)
+  site.edit({ tls: { leafDays: 365 } })
+  const [before, started] = [await servedSerials(hosts), await startTimes(hosts)]
+  const status = await site.run('status')
+  expect(status.stdout).toMatch(/certificate/)
+  const run = await runEtcdDeploy(['rotate-certs', site.file, '--if-expiring', '30d'], {
+    timeoutMs: 60_000,
+    env: site.env,
+  })
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(run.stdout + run.stderr).toMatch(/node1[^]*install/)
+  expect(differing(before, await servedSerials(hosts))).toEqual(['node1 server', 'node3 server'])
+  expect(await startTimes(hosts)).toEqual(started)
+  const { notAfter } = await shakeHands(labHost('node1').address, 2379)
+  expect(notAfter.getTime() - Date.now()).toBeGreaterThan(360 * 86_400_000)
+  const again = await runEtcdDeploy(['rotate-certs', site.file, '--if-expiring', '30d'], {
+    timeoutMs: 60_000,
+    env: site.env,
+  })
+  expect(again).toMatchObject({ code: 0, stdout: '', stderr: '' })
+})
+
+test('new certificates have the names that the inventory has now', async () => {
+  site.edit({ tls: { sans: ['etcd.example.com'] } })
+  expect((await site.run('rotate-certs')).code).toBe(0)
+  expect((await shakeHands(labHost('node2').address, 2379)).dnsNames).toContain('etcd.example.com')
+  site.edit({ tls: {} })
+  expect((await site.run(['rotate-certs', '--only', 'server'])).code).toBe(0)
+  expect((await shakeHands(labHost('node2').address, 2379)).dnsNames).not.toContain('etcd.example.com')
+})
+
+test('a member with a damaged key works again without a restart', async () => {
+  const started = await startTimes(hosts)
+  await hostOutput('node2', 'head -c 100 /etc/etcd/tls/server.key >/tmp/half; cat /tmp/half >/etc/etcd/tls/server.key')
+  await expect(shakeHands(labHost('node2').address, 2379)).rejects.toThrow(/alert|ECONNRESET/)
+  const run = await site.run('rotate-certs')
+  expect(run.code, run.stdout).toBe(0)
+  await expectHealthy('node2')
+  expect(await startTimes(hosts)).toEqual(started)
+  expect(stoppedMembers(run)).toEqual([])
+})
+
+test('if a host is down, --ca changes nothing, rotate-certs serves the others and exits with 1, and the next run finishes', async () => {
+  const others: NodeName[] = ['node1', 'node2']
+  const before = await servedSerials(hosts)
+  await killHost('node3')
+  const unchanged = await footprints(others)
+  const newCa = await site.run(['rotate-certs', '--ca'])
+  expect(newCa.code, newCa.stdout).toBe(1)
+  expect(problemText(newCa)).toMatch(/^node3$/m)
+  expect(await footprints(others)).toEqual(unchanged)
+  expect((await storeOf(site)).authorities).toHaveLength(1)
+
+  const run = await site.run('rotate-certs')
+  expect(run.code, run.stdout).toBe(1)
+  expect(problemText(run)).toMatch(/not rotated, as they could not be reached: node3/)
+  const between = await servedSerials(others)
+  expect(differing(before, between)).toEqual(everyLeaf.filter((leaf) => !leaf.startsWith('node3')))
+  await startHost('node3')
+  await expect.poll(() => expectHealthy('node1').then(() => true, () => false), { timeout: 30_000 }).toBe(true) // prettier-ignore
+  const rerun = await site.run('rotate-certs')
+  expect(rerun.code, rerun.stdout).toBe(0)
+  expect(differing(before, await servedSerials(hosts)).toSorted()).toEqual(everyLeaf.toSorted())
+  expect(summaryOf(await site.run('up'))).toMatchObject({ changed: [], restarted: [] })
 })
 
 interface Listed {
