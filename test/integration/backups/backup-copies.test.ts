@@ -4,14 +4,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { BackupOptions } from '../../../src/inventory/define.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
+import { stopTimer } from '../support/backups.ts'
 import { copyPrograms, installOn, startS3 } from '../support/copy-programs.ts'
-import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
-import type { Site } from '../support/site.ts'
+import { newSite, type Site } from '../support/site.ts'
 
-// The host node3 also stores the copies of the others.
-const hosts: NodeName[] = ['node1', 'node2', 'node3']
+// The host node3 is no member. It stores the copies.
 const programs = await copyPrograms()
 const user = { id: 'etcd-backups', secret: randomBytes(12).toString('hex') }
 const password = randomBytes(12).toString('hex')
@@ -20,7 +19,9 @@ let s3 = ''
 
 beforeAll(async () => {
   if ('reason' in programs) return
-  site = await newCluster(hosts)
+  await labReset(['node1', 'node3'])
+  site = await newSite({ nodes: ['node1'] })
+  await expectDone(site.run('up'))
   await hostOutput('node1', 'etcdctl put kept yes')
   for (const host of ['node1', 'node3'] as const) await installOn(host, programs.folder)
   s3 = await startS3('node3', programs.minio, user)
@@ -31,7 +32,7 @@ beforeEach(({ skip }) => skip('reason' in programs, 'reason' in programs ? progr
 afterAll(async () => {
   if ('reason' in programs) return
   site.remove()
-  await labReset(hosts)
+  await hostOutput('node3', 'systemctl stop s3')
 })
 
 /**
@@ -43,6 +44,7 @@ async function copied(copyWith: string[], files: Record<string, string>, secrets
   const named = Object.fromEntries(Object.keys(files).map((name) => [name, { file: `./${name}` }]))
   site.edit({ backup: { every: '6h', copyWith, secrets: named } satisfies BackupOptions })
   await expectDone(site.run('up'))
+  await stopTimer()
   await hostOutput(
     'node1',
     `systemd-run --unit=spy sh -c 'while :; do cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n" | sort -u; done >/run/seen'`,

@@ -19,7 +19,6 @@ test('backups on the disk of the data leave the space that etcd needs', { timeou
   onTestFinished(async () => {
     site.remove()
     await hostOutput('node1', `systemctl stop etcd; umount -l ${disk}`)
-    await labReset(['node1'])
   })
   await expectDone(site.run('up'))
   await stopTimer()

@@ -6,21 +6,27 @@ import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
 import { program } from '../../instruments/run-cli.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labReset } from '../../lab/lab.ts'
+import { stopTimer, warningsOf } from '../support/backups.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
+import { newSite } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
-
-const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
 test(
   'after down, the newest backup of the chosen cluster is tested, fetched and restored',
   { timeout: 400_000 },
   async () => {
-    const site = await newCluster(hosts, { backup: { every: '6h' } })
+    await labReset(['node1'])
+    const site = await newSite({ nodes: ['node1'], backup: { every: '6h' } })
+    const up = await site.run('up')
+    expect(up.code, up.stdout).toBe(0)
+    // The only member of a cluster saves its own backups.
+    expect(warningsOf(up)).toContain('copyWith')
+    await stopTimer()
     const value = (): Promise<string> => hostOutput('node1', 'etcdctl get key --print-value-only')
     await hostOutput('node1', 'etcdctl put key first')
-    await expectDone(site.run('backup now'))
+    expect(notesOf(await site.run('backup now'))).toMatch(/from https:\/\/127\.0\.0\.1:2379/)
 
     // stdout has the snapshot alone.
     const words = [program, 'snapshot', 'save', '-', '-i', site.file]
@@ -52,7 +58,6 @@ test(
     await expectDone(site.run(['snapshot restore', `${file}.gz`]))
     expect(await value()).toBe('first\n')
     site.remove()
-    await labReset(hosts)
   },
 )
 
@@ -71,6 +76,5 @@ test.each(cases([], ['3.4.23', '3.5.16', '3.7.3']))(
     expect(put).toContain('2 keys, revision 3; compared all keys and values')
     expect(await testedAfter('etcdctl del b && etcdctl compact --physical 4')).toContain(', 1 keys')
     site.remove()
-    await labReset(['node1'])
   },
 )

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
-import { cutPort, healPorts, hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { cutPort, healPorts, hostOutput, type NodeName } from '../../lab/lab.ts'
 import {
   backupStatus,
   expectSaved,
@@ -33,10 +33,7 @@ describe('backups never look better than they are', { timeout: 200_000 }, () => 
     await hostOutput('node1', `mkdir -p $(dirname ${metrics}); ${realisticData}`)
   })
 
-  afterAll(async () => {
-    site.remove()
-    await labReset(hosts)
-  })
+  afterAll(() => site.remove())
 
   test('a daemon-reload does not move the timers, which do not all run at once', async () => {
     const next = 'systemctl show -p NextElapseUSecMonotonic etcd-backup.timer etcd-backup-test.timer'

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { hostOutput, labReset } from '../../lab/lab.ts'
+import { hostOutput } from '../../lab/lab.ts'
 import { expectSaved, listedBackups, realisticData, runUnit, stopTimer, warningsOf } from '../support/backups.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -14,10 +14,7 @@ const versions = cases(['3.6.16'], ['3.3.25', '3.4.23', '3.5.30', '3.7.3'])
 
 async function clusterWithData(options: Partial<SiteOptions> = {}): Promise<Site> {
   const site = await newCluster(['node1'], { backup: { every: '6h', test: '7d' }, ...options })
-  onTestFinished(async () => {
-    site.remove()
-    await labReset(['node1'])
-  })
+  onTestFinished(() => site.remove())
   await stopTimer()
   await hostOutput('node1', realisticData)
   return site

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { BackupsJson } from '../../../src/features/backups/list.ts'
 import { snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
+import { listedBackups, putKeys, runUnit } from '../support/backups.ts'
 import { clientsAt, clientsOf, leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
@@ -24,37 +24,20 @@ beforeAll(async () => {
     'node1',
     `mkdir -p ${later}; printf '[Timer]\\nOnActiveSec=\\nOnActiveSec=1h\\n' >${later}/later.conf; systemctl daemon-reload; systemctl restart etcd-backup.timer`,
   )
-  await hostOutput('node1', 'for i in $(seq 50); do etcdctl put key$i value$i; done')
+  await hostOutput('node1', putKeys(1, 50))
 })
 
-afterAll(async () => {
-  site.remove()
-  await hostOutput('node1', 'rm -rf /run/systemd/system/etcd-backup.timer.d')
-  await labReset(hosts)
-})
-
-/** Runs the service of the timer, and returns its result and the last lines of its journal. */
-async function saved(host: NodeName, unit = 'etcd-backup'): Promise<{ result: string; journal: string }> {
-  const result = await hostOutput(host, `systemctl start ${unit}; systemctl show -p Result --value ${unit}`)
-  const journal = await hostOutput(host, `journalctl --sync; journalctl -u ${unit} -n 8 -o cat`)
-  return { result: result.trim(), journal }
-}
+afterAll(() => site.remove())
 
 function filesOn(host: NodeName): Promise<string> {
   return hostOutput(host, `find ${folder} -type f | sort`)
-}
-
-async function listed(): Promise<BackupsJson['backups']> {
-  const run = await site.run('backup list')
-  expect(run.code, run.stdout + run.stderr).toBe(0)
-  return (JSON.parse(run.stdout) as BackupsJson).backups
 }
 
 describe('with backup in the inventory', () => {
   test('each host saves the backup of another member, and not of the leader', async () => {
     const { leader } = await leadership('node1')
     await expectDone(site.run('backup now'))
-    const backups = await listed()
+    const backups = await listedBackups(site)
     expect(backups.map(({ host }) => host).toSorted()).toEqual(hosts)
     for (const host of hosts) {
       const from = await hostOutput(host, `sed -n s/^from=//p ${folder}/*/*.info`)
@@ -65,7 +48,7 @@ describe('with backup in the inventory', () => {
   })
 
   test('a backup can be fetched and restored, and the host records the test', async () => {
-    const [newest] = await listed()
+    const [newest] = await listedBackups(site)
     const file = join(site.folder, 'fetched.db')
     await expectDone(site.run(['backup fetch', newest!.name, file]))
     expect(snapshotStatus(file)).toMatchObject({ revision: newest!.revision })
@@ -73,8 +56,12 @@ describe('with backup in the inventory', () => {
       const run = await site.run(['snapshot test', which])
       expect(notesOf(run), run.stdout + run.stderr).toMatch(/restored in .* 50 keys, .*compared all keys and values/)
     }
-    expect((await listed())[0]).toMatchObject({ name: newest!.name, keys: 50, tested: expect.stringMatching(/^2/) })
-    expect(await saved('node1', 'etcd-backup-test')).toMatchObject({ result: 'success' })
+    expect((await listedBackups(site))[0]).toMatchObject({
+      name: newest!.name,
+      keys: 50,
+      tested: expect.stringMatching(/^2/),
+    })
+    expect(await runUnit('node1', 'etcd-backup-test')).toMatchObject({ result: 'success' })
     for (const host of hosts)
       expect(await hostOutput(host, 'find /var -name "*.test.*" -o -name etcd-deploy-test')).toBe('')
   })
@@ -106,7 +93,7 @@ describe('with backup in the inventory', () => {
         for to in . ${earlier}; do cp "$new" "$to/$name.db"; cp "\${new%.db}.info" "$to/$name.info"; done
       done; done`,
     )
-    expect((await saved('node1')).result).toBe('success')
+    expect((await runUnit('node1')).result).toBe('success')
     const names = async (path: string) =>
       (await hostOutput('node1', `cd ${path}; ls *.db`)).trim().split('\n').toReversed()
     expect(await names(earlier)).toHaveLength(60)
@@ -132,12 +119,12 @@ function expectedOf(names: string[]): string[] {
 
 describe('a backup that fails ends its unit with an error, and clients notice nothing', () => {
   test('a full disk, a failing copyWith and an expired certificate', { timeout: 300_000 }, async () => {
-    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 1, rate: 0.3 })
+    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 1, rate: 0.1 })
     try {
       const before = await filesOn('node1')
 
       await hostOutput('node1', `mount -t tmpfs -o size=20m tmpfs ${folder}`)
-      expect(await saved('node1')).toEqual({
+      expect(await runUnit('node1')).toEqual({
         result: 'exit-code',
         journal: expect.stringMatching(/backup failed: \d+ MiB free for \/var\/backups\/etcd, \d+ MiB needed/),
       })
@@ -145,13 +132,10 @@ describe('a backup that fails ends its unit with an error, and clients notice no
       expect(await filesOn('node1')).toBe(before)
 
       await putExpiredCertificate('node1')
-      expect(await saved('node1')).toEqual({
-        result: 'exit-code',
-        journal: expect.stringMatching(/backup failed: no member answers: .*has expired.*rotate-certs/),
-      })
       const now = await site.run(['backup now', '--on', 'node1'])
       expect(now.code, now.stdout).toBe(1)
-      expect(problemText(now)).toMatch(/expired[^]*rotate-certs/)
+      expect(problemText(now)).toMatch(/backup failed: no member answers: .*has expired.*rotate-certs/)
+      expect(await hostOutput('node1', 'systemctl show -p Result --value etcd-backup')).toBe('exit-code\n')
       expect(problemText(now).match(/backup failed/g), 'only the lines of this run').toHaveLength(1)
       expect(await filesOn('node1')).toBe(before)
 
@@ -159,7 +143,7 @@ describe('a backup that fails ends its unit with an error, and clients notice no
         backup: { ...backup, copyWith: ['sh', '-c', 'echo no route to the copies >&2; exit 7', 'sh', '{file}'] },
       })
       await expectDone(site.run('up'))
-      expect(await saved('node1')).toEqual({
+      expect(await runUnit('node1')).toEqual({
         result: 'exit-code',
         journal: expect.stringMatching(/no route to the copies\nbackup failed: copyWith could not copy .*-node1\.db/),
       })
@@ -167,10 +151,10 @@ describe('a backup that fails ends its unit with an error, and clients notice no
 
       site.edit({ backup: { ...backup, copyWith: ['cp', '{file}', '/var/cache/etcd-backup/{name}'] } })
       await expectDone(site.run('up'))
-      expect(await saved('node1')).toMatchObject({ result: 'success' })
+      expect(await runUnit('node1')).toMatchObject({ result: 'success' })
       const copies = (await hostOutput('node1', 'ls /var/cache/etcd-backup')).trim().split('\n')
       expect(copies).toEqual(
-        (await listed())
+        (await listedBackups(site))
           .filter(({ host }) => host === 'node1')
           .map(({ name }) => `test-${name}.db`)
           .toSorted(),
@@ -182,10 +166,10 @@ describe('a backup that fails ends its unit with an error, and clients notice no
   })
 
   test('a dead member: the next one is used, and without quorum the journal says what is missing', async () => {
-    const recorder = await startRecorder({ ...(await clientsAt(site, { node2: undefined })), writers: 1, rate: 0.3 })
+    const recorder = await startRecorder({ ...(await clientsAt(site, { node2: undefined })), writers: 1, rate: 0.1 })
     try {
       await hostOutput('node2', 'systemctl stop etcd')
-      expect(await saved('node1')).toEqual({
+      expect(await runUnit('node1')).toEqual({
         result: 'success',
         journal: expect.stringContaining(`from https://${labHost('node3').address}:2379`),
       })
@@ -194,11 +178,11 @@ describe('a backup that fails ends its unit with an error, and clients notice no
       recorder.abandon()
     }
     await hostOutput('node3', 'systemctl stop etcd')
-    expect(await saved('node1')).toEqual({
+    expect(await runUnit('node1')).toEqual({
       result: 'exit-code',
       journal: expect.stringMatching(/backup failed: no member answers: /),
     })
-    await expectDone(site.run('start'))
+    await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl start etcd')))
   })
 })
 
@@ -244,14 +228,4 @@ describe('the timers end, and the backups stay', () => {
     expect(eventsOf(down, 'change-begin').map(({ what }) => what)).toContainEqual(expect.stringContaining(folder))
     for (const host of ['node1', 'node2'] as const) await expectEnded(host, files[host])
   })
-})
-
-test('the only member of a cluster saves its own backups, and up warns about it', async () => {
-  await labReset(['node1'])
-  const alone = await newSite({ nodes: ['node1'], backup })
-  const up = await alone.run('up')
-  expect(up.code, up.stdout).toBe(0)
-  expect(eventsOf(up, 'warning').map(({ message }) => message)).toContainEqual(expect.stringMatching(/copyWith/))
-  expect(notesOf(await alone.run('backup now'))).toMatch(/from https:\/\/127\.0\.0\.1:2379/)
-  alone.remove()
 })

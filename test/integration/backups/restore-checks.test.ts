@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
@@ -17,7 +17,6 @@ test(
   'a restore refuses before it ends the cluster, and the test finds the same reasons',
   { timeout: 400_000 },
   async () => {
-    onTestFinished(async () => void (await labReset(['node1', 'node2'])), 120_000)
     await labReset(['node2'])
     const site = await newCluster(one, { backup: { every: '6h' } })
     const { version, nodes } = site.inventory
@@ -82,7 +81,6 @@ test(
   'the host keeps a secret that the controller lacks, and status tells a running restore from a killed one',
   { timeout: 240_000 },
   async () => {
-    onTestFinished(async () => void (await labReset(one)), 120_000)
     const site = await newCluster(one)
     const copyWith = ['grep', '-qx', 'sesame', '{secrets}/pw', '{file}']
     site.edit({ backup: { every: '6h', copyWith, secrets: { pw: { env: 'RESTIC_PASSWORD' } } } })
@@ -102,7 +100,7 @@ test(
     await controller.ended
     expect(running.operation?.runBy).toContain('etcd-deploy snapshot restore')
     await expect
-      .poll(async () => Object.keys((await status()).operation ?? { runBy: '' }), { timeout: 30_000 })
+      .poll(async () => Object.keys((await status()).operation ?? { runBy: '' }), { timeout: 30_000, interval: 1000 })
       .not.toContain('runBy')
 
     const revisions = /RESTIC_PASSWORD[^]*up to revision \d, and continues from revision 1\d{9}/

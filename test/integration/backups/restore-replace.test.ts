@@ -51,7 +51,7 @@ test('one command brings back 100 deleted keys from a backup', long, async () =>
 
 test('a restore continues without hosts that are dead, or die meanwhile', long, async () => {
   const all: NodeName[] = [...hosts, 'node4']
-  onTestFinished(async () => void (await labReset(all)), 120_000)
+  onTestFinished(async () => void (await labReset(['node4'])), 120_000)
   const site = await newCluster(all)
   const file = join(site.folder, 'saved.db')
   await putKeys('node1')

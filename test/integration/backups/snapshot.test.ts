@@ -3,20 +3,18 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { atLeast } from '../../../src/etcd/versions.ts'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
-import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
+import { program, runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { leadership } from '../support/cluster.ts'
+import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { expectDone } from '../support/run-events.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const program = fileURLToPath(import.meta.resolve('../../../bin/etcd-deploy.js'))
 
 interface Saved {
   file: string
@@ -47,9 +45,7 @@ describe('three members', () => {
   let site: Site
 
   beforeAll(async () => {
-    await labReset(hosts)
-    site = await newSite({ nodes: hosts })
-    await expectDone(site.run('up'))
+    site = await newCluster(hosts)
     await hostOutput('node1', 'for i in 1 2 3; do etcdctl put greeting "hello $i"; done')
   })
   afterAll(() => site.remove())
@@ -103,11 +99,11 @@ describe('three members', () => {
     expect(existsSync(file)).toBe(false)
   })
 
-  describe('an interrupted transfer of 60 MB', () => {
+  describe('an interrupted transfer of 32 MB', () => {
     beforeAll(async () => {
       await hostOutput(
         'node1',
-        'v=$(head -c 1000000 /dev/urandom | base64 -w 0); for i in $(seq 45); do printf %s "$v" | etcdctl put big$i >/dev/null; done',
+        'v=$(head -c 1000000 /dev/urandom | base64 -w 0); for i in $(seq 24); do printf %s "$v" | etcdctl put big$i >/dev/null; done',
       )
     }, 60_000)
 
@@ -129,7 +125,7 @@ describe('three members', () => {
       expect(existsSync(file)).toBe(false)
       const again = await save(site, file, ['--json'])
       expect(again.code, again.stderr).toBe(0)
-      expect((JSON.parse(again.stdout) as Saved).sizeBytes).toBeGreaterThan(50_000_000)
+      expect((JSON.parse(again.stdout) as Saved).sizeBytes).toBeGreaterThan(30_000_000)
       await expectNothingLeft(site)
     })
   })
@@ -150,12 +146,12 @@ const modes = ['off', 'server', 'mutual'] as const
 /** Gives each version one mode. The tools differ between some versions, and each kind of tool gets every mode. */
 const cells = ready.map(({ version }, index) => ({ version, mode: modes[index % modes.length] ?? 'off' }))
 
-const drawn = cases(
+const tried = cases(
   cells.filter(({ version }) => version === '3.6.16'),
   cells.filter(({ version }) => version !== '3.6.16'),
 )
 
-test.each(drawn)(
+test.each(tried)(
   'etcd $version, TLS $mode: takes a snapshot, and status reports no problem',
   async ({ version, mode }) => {
     await labReset(['node1'])

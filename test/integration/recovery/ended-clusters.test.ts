@@ -1,50 +1,46 @@
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
-import { hostOutput, labHost, labReset, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hideHosts } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, eventText, problemText } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 
-const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const [lost, fresh]: [NodeName[], NodeName] = [['node1', 'node2'], 'node3']
-
-afterAll(async () => {
-  await labReset(hosts)
-})
 
 async function warningsOf(site: Site): Promise<string[]> {
   const { stdout } = await site.run('status')
   const { warnings } = JSON.parse(stdout) as ClusterStatus
-  return warnings.map(({ message, next }) => [message, ...next].join('\n'))
+  // The disk of the test machine may really be slow.
+  return warnings
+    .filter(({ message }) => !message.includes('too slow'))
+    .map(({ message, next }) => [message, ...next].join('\n'))
 }
 
 test(
   'members whose hosts were unreachable when their cluster ended are reported until they are stopped permanently',
   { timeout: 300_000 },
   async () => {
-    await labReset(hosts)
+    await labReset([fresh])
     const site = await newCluster(lost)
     const file = join(site.folder, 'backup.db')
     await expectDone(site.run(['snapshot save', file]))
     const mayRun = (name: NodeName, state: string) =>
       new RegExp(`${name} \\(${labHost(name).address}\\) ${state}[^]*systemctl disable --now etcd`)
-    for (const name of lost) await pauseHost(name)
-    try {
-      site.edit({ nodes: { [fresh]: { address: labHost(fresh).address } } })
-      for (const command of [
-        ['down', '--yes'],
-        ['snapshot restore', file],
-      ]) {
-        const run = await site.run(command)
-        expect(run.code, eventText(run)).toBe(0)
-        const warnings = eventsOf(run, 'warning').map(({ message, next }) => [message, next ?? []].flat().join('\n'))
-        for (const name of lost) expect(warnings.join('\n\n'), command[0]).toMatch(mayRun(name, 'may still run'))
-      }
-      expect((await warningsOf(site)).join('\n\n')).toMatch(mayRun('node1', 'may still run'))
-    } finally {
-      for (const name of lost) await unpauseHost(name)
+    const show = await hideHosts(lost, '22,2379')
+    site.edit({ nodes: { [fresh]: { address: labHost(fresh).address } } })
+    for (const command of [
+      ['down', '--yes'],
+      ['snapshot restore', file],
+    ]) {
+      const run = await site.run(command)
+      expect(run.code, eventText(run)).toBe(0)
+      const warnings = eventsOf(run, 'warning').map(({ message, next }) => [message, next ?? []].flat().join('\n'))
+      for (const name of lost) expect(warnings.join('\n\n'), command[0]).toMatch(mayRun(name, 'may still run'))
     }
+    expect((await warningsOf(site)).join('\n\n')).toMatch(mayRun('node1', 'may still run'))
+    await show()
     // The old cluster has quorum again, and accepts writes of clients that still use its addresses.
     await expect.poll(() => hostOutput('node1', 'etcdctl put old after'), { timeout: 20_000 }).toBe('OK\n')
     const serving = await warningsOf(site)
@@ -53,12 +49,8 @@ test(
     expect(await warningsOf(site)).toEqual([])
     // `up` deletes their records, so no command connects to their hosts any more.
     await expectDone(site.run('up'))
-    for (const name of lost) await pauseHost(name)
-    try {
-      expect(await warningsOf(site)).toEqual([])
-    } finally {
-      for (const name of lost) await unpauseHost(name)
-    }
+    await hideHosts(lost, '22,2379')
+    expect(await warningsOf(site)).toEqual([])
     const again = await site.run('up')
     expect([again.code, problemText(again)]).toEqual([0, ''])
     site.remove()

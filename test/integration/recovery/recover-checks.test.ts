@@ -1,6 +1,6 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
@@ -16,7 +16,6 @@ test(
   { timeout: 400_000 },
   async () => {
     const all: NodeName[] = ['node1', 'node2', 'node3']
-    onTestFinished(async () => void (await labReset(all)), 120_000)
     await labReset(all)
     await hostOutput('node1', 'mkdir /var/lib/etcd && mount -t tmpfs -o size=620m,mode=700 tmpfs /var/lib/etcd')
     const site = await newSite({
@@ -80,7 +79,6 @@ test(
   'with only a learner left, status counts no healthy voter, and its advice leads to a new cluster',
   { timeout: 240_000 },
   async () => {
-    onTestFinished(async () => void (await labReset(['node1', 'node2'])), 120_000)
     await labReset(['node2'])
     const site = await newCluster(['node1'])
     await putKeys('node1')
