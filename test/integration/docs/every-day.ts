@@ -1,12 +1,9 @@
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs'
-import { homedir } from 'node:os'
+import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import type { BackupsJson } from '../../../src/features/backups/list.ts'
-import { snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
 import { blocksOf, root } from '../../docs/pages.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
-import type { Ran } from '../../lab/process.ts'
+import { mustRun, type Ran } from '../../lab/process.ts'
 import { sshCommand } from '../../lab/ssh.ts'
 import type { Site } from '../support/site.ts'
 import { agreed, type Followed } from './follow.ts'
@@ -17,8 +14,6 @@ const standIn = `mkdir -p /etc/chrony/conf.d; ln -s /bin/sleep /usr/sbin/chronyd
 printf '[Service]\\nExecStart=/usr/sbin/chronyd infinity\\n' >/etc/systemd/system/chrony.service; systemctl daemon-reload`
 
 const packages = 'installed.test.ts installs the packages if they were built'
-
-const lostHosts = { untried: 'recover.test.ts runs it, with hosts that have lost their power' }
 
 const adoption = 'the test of docs/adopt.md runs it, with a cluster that can be adopted'
 
@@ -32,14 +27,10 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
         'sudo apt install ./packages/etcd-deploy_*_amd64.deb': { untried: packages },
         'sudo dnf install ./packages/etcd-deploy-*.x86_64.rpm': { untried: packages },
         'tar -xzf packages/etcd-deploy-*-linux-x64.tar.gz': { untried: packages },
-        // The demo needs the real home directory, which contains the lab's cache.
-        'npm run demo': { typed: (command) => `cd '${root}' && HOME='${homedir()}' ${command}`, after: healthy },
+        'npm run demo': { untried: 'demo.first-lab.test.ts runs it' },
         'npm test': { untried: 'this test is a part of it' },
         'etcd-deploy plan inventory.ts': {
-          before: async () => {
-            await labReset(['node1', 'node2', 'node3'])
-            writeFileSync(site.file, inventoryOf('README.md', site))
-          },
+          before: () => beginWithReadme(site),
           after: ({ stdout }) => expect(stdout).toMatch(/start the member/),
         },
         'sudo etcdctl endpoint health --cluster': {
@@ -64,12 +55,12 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
           },
         'etcd-deploy exec --rolling --reboot --on node2': { untried: 'exec-rolling.test.ts reboots the hosts' },
         'etcd-deploy logs --follow': {
-          typed: (command) => `timeout --preserve-status -s INT 5 ${command}`,
+          typed: (command) => `timeout --preserve-status -s INT 8 ${command}`,
           code: 130,
           after: ({ stdout }) => expect(stdout).toMatch(/^node1 \| /m),
         },
         'eval "$(etcd-deploy endpoints --for etcdctl)"': {
-          before: () => reader.type(`tar -C '${reader.bin}' --strip-components=1 -xzf '${tarball(site)}'`),
+          before: () => installEtcd(site, reader),
           typed: (command) => `${command} && etcdctl endpoint health 2>&1`,
           after: healthyEndpoints,
         },
@@ -83,58 +74,6 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
       },
     },
     'docs/space.md': { steps: { 'etcd-deploy space --reclaim': agreed } },
-    'docs/restore.md': {
-      names: [['ssh deploy@10.0.0.1', sshCommand('node1', 'deploy', []).join(' ')]],
-      steps: {
-        'etcd-deploy recover': lostHosts,
-        'etcd-deploy recover --gone node2,node3': lostHosts,
-        'etcd-deploy member remove node2': lostHosts,
-        'etcd-deploy member remove 10.0.0.3': lostHosts,
-        'etcd-deploy snapshot save backup.db': {
-          before: async () => {
-            rmSync(join(folder, 'backup.db'))
-            await hostOutput('node1', 'etcdctl put kept yes')
-          },
-        },
-        'etcd-deploy snapshot restore --replace backup.db': agreed,
-        'etcd-deploy down': agreed,
-        'etcd --data-dir old.etcd --listen-client-urls http://127.0.0.1:12379 --advertise-client-urls http://127.0.0.1:12379 --listen-peer-urls http://127.0.0.1:12380 &':
-          { typed: (command) => `timeout 30 ${command.replace('&', '>/dev/null 2>&1 &')}` },
-        'etcdctl --endpoints http://127.0.0.1:12379 get KEY': {
-          typed: (command) => `sleep 3; ${command.replace('KEY', 'kept')}`,
-          after: ({ stdout }) => expect(stdout).toBe('kept\nyes\n'),
-        },
-        "ssh deploy@10.0.0.1 'sudo cat /var/lib/etcd/member.2026-12-17T180300Z/snap/db' > node1.db": {
-          typed: async (command) => {
-            const folder = await hostOutput('node1', 'cd /var/lib/etcd; ls -d member.* | tail -1')
-            return command.replace(/member\.[^/]+/, folder.trim())
-          },
-        },
-        'etcd-deploy snapshot restore node1.db --skip-hash-check': {
-          before: () => reader.type('etcd-deploy down --yes'),
-        },
-      },
-    },
-    'docs/backups.md': {
-      steps: {
-        'etcd-deploy backup now': { before: () => hostOutput('node1', 'etcdctl put saved yes') },
-        'etcd-deploy backup fetch 2026-11-21T06-00-00Z-node1': {
-          typed: async (command) => command.replace(/\S+$/, (await newestBackup(reader)).name),
-        },
-        'etcd-deploy snapshot test --latest': {
-          after: ({ stderr }) => expect(stderr).toContain('compared all keys and values'),
-        },
-        'etcd-deploy snapshot restore --latest': {
-          before: () => reader.type('etcd-deploy down --yes'),
-          // The pages before this one have created several clusters, each of which may have saved a backup.
-          typed: async (command) => `${command} --cluster-id ${(await newestBackup(reader)).clusterId}`,
-        },
-        'etcd-deploy snapshot save - | age -R recipients > etcd.db.age': {
-          typed: (command) => command.replace('age -R recipients', 'cat'),
-          after: () => expect(snapshotStatus(join(folder, 'etcd.db.age')).isProven).toBe(true),
-        },
-      },
-    },
     'docs/playbooks.md': {
       steps: {
         'etcd-deploy run ./chrony.ts --dry-run': {
@@ -207,8 +146,15 @@ export function withBinaries(inventory: string, site: Site): string {
   return inventory.replace(/\}\)\n$/, `  binaries: ${JSON.stringify(site.inventory.binaries)},\n})\n`)
 }
 
-function tarball({ inventory: { binaries } }: Site): string {
-  return (binaries as { file: string }).file
+/** Resets the hosts, and writes the inventory of README.md. */
+export async function beginWithReadme(site: Site): Promise<void> {
+  await labReset(['node1', 'node2', 'node3'])
+  writeFileSync(site.file, inventoryOf('README.md', site))
+}
+
+/** Puts etcd's programs on the PATH of the reader. */
+export async function installEtcd({ inventory: { binaries } }: Site, { bin }: Reader): Promise<void> {
+  await mustRun('tar', ['-C', bin, '--strip-components=1', '-xzf', (binaries as { file: string }).file])
 }
 
 function healthy({ stdout }: Ran): void {
@@ -221,11 +167,4 @@ function healthyEndpoints({ stdout }: Ran): void {
 
 function silent({ stdout, stderr }: Ran): void {
   expect(stdout + stderr).toBe('')
-}
-
-async function newestBackup(reader: Reader): Promise<BackupsJson['backups'][number]> {
-  const { stdout } = await reader.type('etcd-deploy backup list --json')
-  const [newest] = (JSON.parse(stdout) as BackupsJson).backups
-  if (newest === undefined) throw new Error('no host has a backup')
-  return newest
 }

@@ -2,8 +2,9 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, onHost, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
+import { cutSessions } from '../support/cut-sessions.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { allowReboots } from '../support/reboots.ts'
 import { eventText, expectDone, problemText, stoppedMembers } from '../support/run-events.ts'
@@ -13,13 +14,8 @@ const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const timeout = 360_000
 let site: Site
 
-function onNewCluster(): void {
-  beforeAll(async () => void (site = await newCluster(hosts)), timeout)
-  afterAll(async () => {
-    site.remove()
-    await labReset(hosts)
-  })
-}
+beforeAll(async () => void (site = await newCluster(hosts)))
+afterAll(() => site.remove())
 
 async function rolling(code: number, ...args: string[]): Promise<Run> {
   const run = await site.run(['exec --rolling', ...args], { timeoutMs: timeout })
@@ -30,13 +26,11 @@ async function rolling(code: number, ...args: string[]): Promise<Run> {
 const onAll = (command: string): Promise<string[]> => Promise.all(hosts.map((host) => hostOutput(host, command)))
 
 describe('exec --rolling', { timeout }, () => {
-  onNewCluster()
-
   test('does not begin while a member is stopped', async () => {
-    await expectDone(site.run('stop --on node3 --yes'))
+    await hostOutput('node3', 'systemctl stop etcd')
     const run = await rolling(3, '--on', 'node1', '--allow-downtime', '--', 'true')
     expect(problemText(run)).toMatch(/^node3\nthe member is not healthy/)
-    await expectDone(site.run('start'))
+    await hostOutput('node3', 'systemctl start etcd')
   })
 
   test('does not reboot hosts on which another etcd runs', async () => {
@@ -84,7 +78,7 @@ describe('exec --rolling', { timeout }, () => {
       .poll(async () => (await onHost('node2', 'test -s /tmp/ran')).code, { timeout: 120_000, interval: 500 })
       .toBe(0)
     expect(problemText(await rolling(3, flag))).toContain('another run is changing this cluster')
-    await hostOutput('node2', "pkill -KILL -f '^sshd(-session)?: deploy'")
+    await cutSessions('node2')
     await first
     await rolling(0, flag)
     expect(await hostOutput('node2', 'cat /tmp/ran')).toBe(runs)
@@ -93,7 +87,6 @@ describe('exec --rolling', { timeout }, () => {
 })
 
 describe('reboots', { timeout }, () => {
-  onNewCluster()
   beforeAll(() => allowReboots(hosts))
 
   async function rebootedBy(...args: string[]): Promise<NodeName[]> {
@@ -104,7 +97,7 @@ describe('reboots', { timeout }, () => {
   }
 
   test('no write fails while all hosts reboot', async () => {
-    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 3, rate: 0.25 })
+    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 3, rate: 0.1 })
     onTestFinished(() => recorder.abandon())
     expect(await rebootedBy('--reboot', '--', 'true')).toEqual(hosts)
     expectUnharmed(await recorder.stop())

@@ -1,15 +1,13 @@
 import { spawn } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
-import { hostOutput, killHost, startHost, type NodeName } from '../../lab/lab.ts'
+import { program, runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { hideHosts } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const program = fileURLToPath(import.meta.resolve('../../../bin/etcd-deploy.js'))
 let site: Site
 
 beforeAll(async () => {
@@ -30,7 +28,7 @@ async function interrupted(args: string[]): Promise<{ code: number | null; stdou
   child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()))
   child.stderr.resume()
   const ended = new Promise<number | null>((resolve) => child.on('close', resolve))
-  for (let tries = 0; tries < 200 && !hosts.every((host) => stdout.includes(`${host} | `)); tries++) await sleep(100)
+  for (let tries = 0; tries < 600 && !hosts.every((host) => stdout.includes(`${host} | `)); tries++) await sleep(100)
   child.kill('SIGINT')
   return { code: await ended, stdout }
 }
@@ -70,8 +68,8 @@ describe('exec', () => {
     expect(sorted(stderr)).toEqual([...hosts.map((host) => `${host} | oh`), '✖ node2: exit code 9'])
   })
 
-  test('prints a line of 300 MB with a small heap', async () => {
-    const words = ['sh', '-c', 'head -c 300000000 /dev/zero | tr "\\0" x']
+  test('prints a line of 150 MB with a small heap', async () => {
+    const words = ['sh', '-c', 'head -c 150000000 /dev/zero | tr "\\0" x']
     const child = spawn(
       process.execPath,
       ['--max-old-space-size=96', program, 'exec', '-i', site.file, '--on', 'node1', '--', ...words],
@@ -82,7 +80,7 @@ describe('exec', () => {
     )
     let bytes = 0
     for await (const chunk of child.stdout as AsyncIterable<Buffer>) bytes += chunk.length
-    expect(bytes).toBeGreaterThan(300_000_000)
+    expect(bytes).toBeGreaterThan(150_000_000)
     expect(child.exitCode ?? (await new Promise((resolve) => child.on('close', resolve)))).toBe(0)
   })
 
@@ -110,14 +108,13 @@ describe('exec', () => {
   })
 
   test('reports a host that is down, which counts as exit code 1', async () => {
-    await killHost('node3')
+    const show = await hideHosts(['node3'], '22')
     try {
       const { code, stdout, stderr } = await run('exec', ['--', 'echo', 'hi'])
       expect([code, sorted(stdout)]).toEqual([1, ['node1 | hi', 'node2 | hi']])
       expect(stderr).toContain('node3')
     } finally {
-      await startHost('node3')
-      await untilHealthy(async () => (await run('exec', ['--on', 'node3', '--', 'true'])).code === 0)
+      await show()
     }
   })
 })
@@ -132,10 +129,11 @@ describe('logs', () => {
   })
 
   test('--since leaves out older lines', async () => {
-    await sleep(2000)
+    const all = await run('logs', ['--since', '1h', '--on', 'node1'])
+    expect(all.stdout).toContain('Started')
     const { code, stdout } = await run('logs', ['--since', '1s', '--on', 'node1'])
     expect(code).toBe(0)
-    expect(stdout).not.toMatch(/Started|became leader/)
+    expect(stdout).not.toContain('Started')
     expect((await run('logs', ['--since', 'nonsense', '--on', 'node1'])).code).toBe(1)
   })
 

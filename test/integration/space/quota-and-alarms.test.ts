@@ -1,42 +1,16 @@
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { putMegabytes } from '../support/fill-database.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, stoppedMembers, eventText, problemText } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const { ready } = await prepareReleases()
-const versions = ready.map(({ version }) => version)
-const tried = cases(
-  ['3.6.16'],
-  versions.filter((version) => version !== '3.6.16'),
-)
-
-afterAll(async () => {
-  await labReset(hosts)
-})
-
-test('a quota that is smaller than the database is refused before the first change', { timeout: 180_000 }, async () => {
-  const site = await newCluster(hosts, { settings: { 'quota-backend-bytes': '1GiB' } })
-  const fill = 'head -c 1000000 /dev/zero | tr "\\0" x >/tmp/v; for i in $(seq 40); do etcdctl put k$i </tmp/v; done'
-  await hostOutput('node1', fill)
-  const file = join(site.folder, 'backup.db')
-  await expectDone(site.run(['snapshot save', file]))
-  site.edit({ settings: { 'quota-backend-bytes': '20MiB' } })
-  for (const command of [['plan'], ['up'], ['snapshot restore', file]]) {
-    const run = await site.run(command)
-    expect(run.code, eventText(run)).toBe(3)
-    expect(stoppedMembers(run)).toEqual([])
-    expect(problemText(run), command[0]).toMatch(/has \d\d MiB, more than the quota of 20 MiB in the inventory/)
-  }
-  expect(await hostOutput('node1', 'etcdctl put still works')).toBe('OK\n')
-  site.remove()
-})
+const versions = cases(['3.6.16'], ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.7.3'])
 
 /** Uses the member's JSON gateway, because etcdctl cannot activate an alarm. */
 async function raise(site: Site, alarm: { memberID: string; alarm: 'CORRUPT' | 'NOSPACE' }): Promise<void> {
@@ -48,11 +22,13 @@ async function statusOf(site: Site): Promise<ClusterStatus> {
   return JSON.parse((await site.run('status')).stdout) as ClusterStatus
 }
 
-test.each(tried)(
-  '%s: while CORRUPT is active, no healthy member is restarted, and the repair works',
-  { timeout: 360_000 },
-  async (version) => {
-    const site = await newCluster(hosts, { version })
+describe.each(versions)('etcd %s', { timeout: 240_000 }, (version) => {
+  let site: Site
+
+  beforeAll(async () => void (site = await newCluster(hosts, { version })))
+  afterAll(() => site.remove())
+
+  test('while CORRUPT is active, no healthy member is restarted, and the repair works', async () => {
     await raise(site, { memberID: '0', alarm: 'CORRUPT' })
     expect(await statusOf(site)).toMatchObject({ exitCode: 1, alarms: [{ kind: 'CORRUPT', memberId: null }] })
     site.edit({ settings: { 'snapshot-count': 20_000 } })
@@ -78,6 +54,19 @@ test.each(tried)(
     await hostOutput('node1', 'etcdctl alarm disarm')
     expect(await statusOf(site)).toMatchObject({ exitCode: 0, alarms: [] })
     await expectDone(site.run('restart --on node2'))
-    site.remove()
-  },
-)
+  })
+
+  test('a quota that is smaller than the database is refused before the first change', async () => {
+    await putMegabytes(14, 'key$i')
+    const file = join(site.folder, 'backup.db')
+    await expectDone(site.run(['snapshot save', file]))
+    site.edit({ settings: { 'quota-backend-bytes': '12MiB' } })
+    for (const command of [['plan'], ['up'], ['snapshot restore', file]]) {
+      const run = await site.run(command)
+      expect(run.code, eventText(run)).toBe(3)
+      expect(stoppedMembers(run)).toEqual([])
+      expect(problemText(run), command[0]).toMatch(/has \d\d MiB, more than the quota of 12 MiB in the inventory/)
+    }
+    expect(await hostOutput('node1', 'etcdctl put still works')).toBe('OK\n')
+  })
+})

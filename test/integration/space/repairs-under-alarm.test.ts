@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { SpaceJson } from '../../../src/features/space/report.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, notesOf, problemText, summaryOf } from '../support/run-events.ts'
@@ -52,10 +52,7 @@ for (const version of versions)
       const leased = 'etcdctl put leased 1 --lease="$(etcdctl lease grant 3600 | cut -d" " -f2)"'
       await hostOutput('node1', `${leased}; etcdctl put deleted 1; etcdctl del deleted; etcdctl compaction 3`)
     }, timeout)
-    afterAll(async () => {
-      site.remove()
-      await labReset(hosts)
-    })
+    afterAll(() => site.remove())
 
     test('is repaired with --allow-downtime, and the stopped member does not bring the alarm back', async () => {
       await fill('history')

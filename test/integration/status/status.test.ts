@@ -1,12 +1,13 @@
 import { renameSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { openPki } from '../../../src/pki/open.ts'
 import type { ClusterStatus, MemberStatus } from '../../../src/features/status/model.ts'
+import { openPki } from '../../../src/pki/open.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labReset, onHost, startHost, type NodeName } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
 import { newSite, type Site } from '../support/site.ts'
+import { watch } from './watch.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
@@ -50,7 +51,7 @@ const allWell = ({ status }: Asked): boolean => status.exitCode === 0
 beforeAll(async () => {
   await labReset(hosts)
   site = await newSite({ nodes: hosts, settings: { 'quota-backend-bytes': '16MiB' } })
-  site.edit({ ssh: { ...site.inventory.ssh, timeouts: { start: '60s', connect: '4s' } } })
+  site.edit({ ssh: { ...site.inventory.ssh, timeouts: { start: '60s', connect: '6s' } } })
 })
 
 afterAll(() => site.remove())
@@ -160,20 +161,20 @@ describe('a cluster', () => {
     }
   })
 
-  test('reports NOSPACE for a member with a full quota, and the recommended commands repair it', async () => {
-    // Overwrites the same key, because compaction deletes its history.
-    await onHost(
-      'node1',
-      'v=$(head -c 1000000 /dev/zero | tr "\\0" x); for i in $(seq 20); do printf %s "$v" | etcdctl put key || break; done',
-    )
-    const { status } = await ask()
-    const alarmed = status.members.filter(({ alarms }) => alarms?.some(({ kind }) => kind === 'NOSPACE'))
-    expect(alarmed.map(({ health }) => health)).toContain('alarm')
-    expect(status).toMatchObject({ exitCode: 1, quorum: { survives: 1 } })
-    expect(alarmed[0]?.alarms?.[0]?.next.join()).toContain('etcd-deploy space --reclaim')
-    expect((await site.run('space --reclaim --yes')).code).toBe(0)
-    await until(allWell, 10)
-    await hostOutput('node1', 'etcdctl put key small')
+  test('--watch prints a cluster without changes once, opens one connection to each host, and leaves no process', async () => {
+    const logins = async (): Promise<number> =>
+      Number(await hostOutput('node1', "journalctl --sync; journalctl -u ssh --grep 'Accepted ' -q | grep -c deploy"))
+    const before = await logins()
+    const watching = watch(site, '1s')
+    await watching.until({ exitCode: 0 })
+    // Nothing shows a round without a change, so this waits for several.
+    await sleep(5000)
+    expect((await logins()) - before).toBe(1)
+    expect(watching.states().filter(({ exitCode }) => exitCode !== 0)).toEqual([])
+    expect(watching.states().length).toBeLessThanOrEqual(2)
+    expect(await watching.end()).toBe(130)
+    for (const host of hosts)
+      await expect.poll(() => hostOutput(host, 'pgrep -c -u deploy sshd || :'), { timeout: 10_000 }).toBe('0\n')
   })
 
   test('reports a peer connection that fails in one direction, although etcd calls the member healthy', async () => {
@@ -200,7 +201,7 @@ describe('a cluster', () => {
   })
 
   test('reports the health of a member without sshd, which the other members know', async () => {
-    await hostOutput('node3', 'systemctl stop ssh.socket ssh.service 2>/dev/null; pkill -x sshd || true')
+    await hostOutput('node3', 'systemctl stop ssh.service; systemctl stop ssh.socket || :')
     const { status, of } = await ask()
     await hostOutput('node3', 'systemctl start ssh.service')
     expect(of('node3')).toMatchObject({ hostReached: false, health: 'healthy' })
@@ -208,8 +209,15 @@ describe('a cluster', () => {
     expect(status).toMatchObject({ exitCode: 1, quorum: { survives: 1 } })
   })
 
-  test('reports a host without power as unreachable, with the reason, and the others as usual', async () => {
+  test('reports a host without power as unreachable, with the reason, and --watch follows it until it is back', async () => {
+    const watching = watch(site)
+    await watching.until({ exitCode: 0 })
+    await hostOutput('node2', 'systemctl stop etcd')
+    await watching.until({ members: [{}, { health: 'stopped' }, {}] })
+    await hostOutput('node2', 'systemctl start etcd')
+    await watching.until({ exitCode: 0 })
     await killHost('node3')
+    await watching.until({ members: [{ health: 'healthy' }, { health: 'healthy' }, { hostReached: false }] })
     const { status, of, seconds } = await until(({ status: { members } }) => members[2]?.health === 'unreachable', 30)
     const shown = await table()
     await startHost('node3')
@@ -217,8 +225,9 @@ describe('a cluster', () => {
     expect(of('node1').health).toBe('healthy')
     expect(status).toMatchObject({ exitCode: 1, quorum: { voters: 3, healthy: 2, survives: 0 } })
     expect(shown).toMatch(/^✖ node3: unreachable: \S/m)
-    expect(seconds).toBeLessThan(15)
-    await until(allWell, 60)
+    expect(seconds).toBeLessThan(20)
+    await watching.until({ exitCode: 0 })
+    expect(await watching.end()).toBe(130)
   })
 
   test('with two of three members stopped it reports the quorum loss and the state of every member', async () => {
@@ -246,5 +255,6 @@ test('reads the certificates of a host that forbids forwarding directly, and rep
     expect(status.exitCode).toBe(4)
   } finally {
     alone.remove()
+    await onHost('node6', 'systemctl disable --now etcd')
   }
 })

@@ -1,0 +1,4 @@
+import { addresses } from './addresses.ts'
+import { followPages } from './follow-pages.ts'
+
+await followPages(addresses)

@@ -1,0 +1,4 @@
+import { certificates } from './certificates.ts'
+import { followPages } from './follow-pages.ts'
+
+await followPages(certificates)

@@ -1,0 +1,4 @@
+import { everyDay } from './every-day.ts'
+import { followPages } from './follow-pages.ts'
+
+await followPages(everyDay)

@@ -1,0 +1,23 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { commandLines } from '../../docs/command-lines.ts'
+import { pages } from '../../docs/pages.ts'
+import { newSite } from '../support/site.ts'
+import { addresses } from './addresses.ts'
+import { certificates } from './certificates.ts'
+import { everyDay } from './every-day.ts'
+import { outdated } from './follow.ts'
+import { guides } from './guides.ts'
+import { members } from './members.ts'
+import { readerAt } from './reader.ts'
+import { restores } from './restores.ts'
+import { upgrades } from './upgrades.ts'
+
+test('every page with commands is followed, and no expectation is about a command that no page has', async () => {
+  const site = await newSite({ nodes: ['node1'] })
+  onTestFinished(() => site.remove())
+  const all = [addresses, certificates, everyDay, guides, members, restores, upgrades].flatMap((pagesOf) =>
+    Object.entries(pagesOf(site, readerAt(site))),
+  )
+  expect(all.map(([page]) => page).toSorted()).toEqual(pages.filter((page) => commandLines(page).length > 0).toSorted())
+  expect(all.flatMap(([page, followed]) => outdated(page, followed))).toEqual([])
+})

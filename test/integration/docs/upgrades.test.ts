@@ -1,0 +1,4 @@
+import { followPages } from './follow-pages.ts'
+import { upgrades } from './upgrades.ts'
+
+await followPages(upgrades)
