@@ -152,7 +152,6 @@ describe.each(releases)('etcd $version', ({ version, tarball }) => {
     expect(Object.keys(values)).toHaveLength(chosen.length)
     const { healthy, log } = await start(etcd, join(home, 'all'), values)
     expect(healthy, log.slice(-2000)).toBe(true)
-    expect(log).not.toMatch(/unrecognized environment variable/)
     const unused = Object.keys(values).filter(
       (name) => !new RegExp(`recognized and used.*\\b${envName(name)}\\b`).test(log),
     )

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
-import { writeOperation } from '../../../src/engine/operation.ts'
+import { writeOperation } from '../../../src/state/record-file.ts'
 import { loadInventory } from '../../../src/inventory/load.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
