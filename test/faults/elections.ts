@@ -2,19 +2,36 @@ import type { Run } from '../instruments/run-cli.ts'
 import { leadership } from '../integration/support/cluster.ts'
 import { eventsOf, stoppedMembers } from '../integration/support/run-events.ts'
 import { untilHealthy } from '../integration/support/until-healthy.ts'
+import { onHost } from '../lab/lab.ts'
+import { hosts } from './fault-cluster.ts'
 
-/**
- * Returns how many elections a run caused in addition to the unavoidable ones. Each election begins a new term, which is counted here
- * because members reset their own counters at a restart. A negative number means that an election is still due.
- */
-export async function needlessElections(run: () => Promise<Run>): Promise<{ ended: Run; needless: number }> {
-  const before = await leadershipNow()
-  const ended = await run()
-  const after = await leadershipNow()
-  // A leader that is removed hands over without being stopped before.
-  const leaves = eventsOf(ended, 'change-begin').some(({ what }) => what === `remove ${before.leader} from the cluster`)
-  const due = electionsDue(stoppedMembers(ended), before.leader) + (leaves ? 1 : 0)
-  return { ended, needless: after.term - before.term - due }
+/** Counts the elections during several runs by the terms that they begin, because members reset their own counters at a restart. */
+export class Elections {
+  readonly #sinceS = Math.floor(Date.now() / 1000)
+  #firstTerm: number | undefined
+  #due = 0
+
+  async during(run: () => Promise<Run>): Promise<Run> {
+    const { leader, term } = await leadershipNow()
+    this.#firstTerm ??= term
+    const ended = await run()
+    // A leader that is removed hands over without being stopped before.
+    const leaves = eventsOf(ended, 'change-begin').some(({ what }) => what === `remove ${leader} from the cluster`)
+    this.#due += electionsDue(stoppedMembers(ended), leader) + (leaves ? 1 : 0)
+    return ended
+  }
+
+  /** Returns how many elections happened in addition to the unavoidable ones. */
+  async needless(): Promise<number> {
+    const { term } = await leadershipNow()
+    return term - (this.#firstTerm ?? term) - this.#due
+  }
+
+  /** etcd logs each write to its disk that takes over a second, which is enough for an election. */
+  async hasDiskStalled(): Promise<boolean> {
+    const search = `journalctl -q --since @${this.#sinceS} | grep -q 'slow fdatasync'`
+    return (await Promise.all(hosts.map((host) => onHost(host, search)))).some(({ code }) => code === 0)
+  }
 }
 
 /**

@@ -6,13 +6,14 @@ import type { Clients } from '../instruments/recorder.ts'
 import { setAddresses } from '../lab/addresses.ts'
 import { labHost, labReset, type NodeName } from '../lab/lab.ts'
 import { newestRelease } from '../lab/releases/prepare.ts'
+import type { Operation } from './operation.ts'
 
 export const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
 /** `down` and `member replace` keep old data under a name with a date. */
 export const archivedData = /^\/var\/lib\/etcd\/member\.\d{4}-/
 
-/** The cluster of three members for all cells. A cell must leave it healthy, otherwise the next cell gets a new one. */
+/** The cluster of three members for the trials of one lab. A trial must leave it healthy, otherwise the next one gets a new one. */
 export class FaultCluster {
   #site: Site | undefined
   /** The expected files on each host, listed before the first fault. */
@@ -23,8 +24,10 @@ export class FaultCluster {
     return this.#site
   }
 
-  async ready(): Promise<void> {
-    if (this.#site === undefined) await this.renew()
+  /** Forms a cluster, unless the last trial has left a usual one, or the next one forms its own. */
+  async readyFor({ resets }: Pick<Operation, 'resets'>): Promise<void> {
+    if (resets && this.#expectedFiles !== undefined) return
+    if (!(await this.#isUsual())) await this.renew()
     this.#expectedFiles ??= await Promise.all(hosts.map(listFiles))
   }
 
@@ -50,7 +53,7 @@ export class FaultCluster {
     this.#site = await newSite({ nodes: hosts, version, ...options })
   }
 
-  /** After a failure the next cell must not use this cluster. */
+  /** Deletes the directory of the controller. */
   forget(): void {
     this.#site?.remove()
     this.#site = undefined
@@ -60,6 +63,13 @@ export class FaultCluster {
   clients(without?: NodeName): Promise<Clients> {
     const places = Object.entries(this.site.inventory.nodes).map(([name, { address }]) => [name, address])
     return clientsAt(this.site, { ...Object.fromEntries(places), ...(without && { [without]: undefined }) })
+  }
+
+  /** Trials run in any order, so none may depend on the release or the addresses that an earlier one has left. */
+  async #isUsual(): Promise<boolean> {
+    const { version, nodes } = this.#site?.inventory ?? {}
+    const isAtHome = hosts.every((host) => nodes?.[host]?.address === labHost(host).address)
+    return isAtHome && version === (await newestRelease()).version
   }
 
   async files(): Promise<{ host: NodeName; expected: string; now: string }[]> {

@@ -6,7 +6,7 @@ import type { Begun, Operation } from './operation.ts'
 /** The load is low, because it only has to detect lost writes and gaps. */
 const load = { writers: 2, rate: 0.1 }
 
-/** The clients that write and read during a cell. */
+/** The clients that write and read during a trial. */
 export class Load {
   readonly #cluster: FaultCluster
   #recorder: Recorder | undefined

@@ -1,64 +1,103 @@
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { programNow } from '../gate/where-run.ts'
-import { labUp } from '../lab/lab.ts'
-import { LabError } from '../lab/process.ts'
+import { commitNow, programNow } from '../gate/where-run.ts'
+import { cache } from '../lab/folders.ts'
 import { printError } from '../lab/print-error.ts'
+import { LabError } from '../lab/process.ts'
+import { prepareReleases } from '../lab/releases/prepare.ts'
 import temporaryFolder from '../temporary-folder.ts'
-import { faultNames } from './faults.ts'
-import { readFinished } from './finished.ts'
-import { hosts } from './fault-cluster.ts'
-import { nameOf } from './operation.ts'
+import { FaultLab } from './fault-lab.ts'
+import { faultNames, type FaultName } from './faults.ts'
+import { nameOf, type Operation } from './operation.ts'
 import { operations } from './operations.ts'
 import { writePage } from './page.ts'
-import { runCells } from './run-cells.ts'
+import { runRelease } from './release.ts'
+import { runTrials, summaryText, type Outcome, type Running } from './run-trials.ts'
+import { usualTrials, type Trial } from './trials.ts'
 
-const usage = `npm run test:faults -- [--operation NAME] [--fault NAME,…] [--event N] [--minutes N] [--again | --untried]
-Tests every fault at events of every operation, on the lab's hosts. Cells that have passed with the same program are skipped without --again.
+const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--release]
+Kills every operation at each of its changes, tries the other faults on a few operations, and writes docs/faults.md.
+Uses labs 1 and 2, or the one in LAB. A run of a part does not write the page.
   --operation  ${operations.map(nameOf).join(', ')}
-               (a command without a variant selects all its variants)
+               (a command selects all its variants, unless it is the name of an operation)
   --fault      ${faultNames.join(', ')}
-  --event      only at this event (the first is 1)
-  --untried    also skip the cells that have passed with an older program
-  --minutes    start no cell after this time; the next run resumes
-SEED=N chooses the events`
+  --event      a single fault at this event (the first is 1)
+  --once       do not repeat a trial that fails
+  --release    a single kill at each event, and each fault on each operation; takes hours, and resumes for the same program`
 
 process.on('exit', temporaryFolder())
 process.on('SIGINT', () => process.exit(130))
+process.on('SIGTERM', () => process.exit(143))
 
+const labs = (process.env['LAB'] ? [process.env['LAB']] : ['1', '2']).map((number) => new FaultLab(number))
 try {
   await main()
 } catch (error) {
   process.exitCode = printError(error, usage)
+} finally {
+  for (const lab of labs) lab.end()
 }
 
 async function main(): Promise<void> {
-  const text = { type: 'string' } as const
+  const list = { type: 'string', multiple: true } as const
   const flag = { type: 'boolean', default: false } as const
   const { values } = parseArgs({
-    options: { operation: text, fault: text, event: text, minutes: text, again: flag, untried: flag, help: flag },
+    options: { operation: list, fault: list, event: { type: 'string' }, once: flag, release: flag, help: flag },
   })
   if (values.help) return console.log(usage)
-  const named = operations.filter((each) => [undefined, each.command, nameOf(each)].includes(values.operation))
-  if (named.length === 0) throw new LabError(`--operation ${values.operation}: unknown operation\n${usage}`)
-  const asked = values.fault?.split(',')
-  const faults = (['none', ...faultNames] as const).filter((each) => asked?.includes(each))
-  if (faults.length !== (asked?.length ?? 0)) throw new LabError(`--fault ${values.fault}: unknown fault\n${usage}`)
-  const program = await programNow()
-  const seed = Number(process.env['SEED'] ?? readFinished().seed)
-  // The load uses the same seed.
-  process.env['SEED'] = String(seed)
-  console.log(`program ${program}; repeat with SEED=${seed}`)
-  await labUp({ hosts: hosts.length, say: console.log })
-  const failed = await runCells({
-    program,
-    seed,
-    operations: named,
-    skipped: values.again ? [] : values.untried ? ['passed', 'passed before'] : ['passed'],
-    untilMs: Date.now() + Number(values.minutes ?? Infinity) * 60_000,
-    ...(asked && { faults }),
-    ...(values.event === undefined ? {} : { event: Number(values.event) }),
-  })
-  await writePage(program)
-  console.log(`${failed} failed`)
-  process.exitCode = failed > 0 ? 1 : 0
+  const named = values.operation?.flatMap(operationsOf) ?? operations
+  const faults = values.fault?.map(faultNamed) ?? faultNames
+  const event = values.event === undefined ? undefined : eventNumber(values.event)
+  const isPart = (values.operation ?? values.fault ?? event) !== undefined
+  const isWanted = (trial: Trial): boolean => faults.includes(trial.fault)
+  const trials =
+    event === undefined
+      ? partOf(named, faults, values.operation !== undefined && values.fault !== undefined)
+      : named.flatMap((each) => faults.map((fault) => ({ operation: nameOf(each), fault, event })))
+
+  const [startedMs, commit, program] = [Date.now(), await commitNow(), await programNow()]
+  await prepareReleases(console.log)
+  // One after the other, because the first one may build the image.
+  for (const lab of labs) await lab.start()
+  const running: Running = { labs, repeats: !values.once, isVerbose: isPart, mustHit: true, say: console.log }
+  let outcomes: Outcome[]
+  if (values.release) {
+    const file = join(cache, 'faults', `${program}.json`)
+    outcomes = await runRelease({ program, file, operations: named.map(nameOf), isWanted }, running)
+  } else {
+    outcomes = await runTrials(trials, running)
+    if (!isPart) await writePage(outcomes, { commit, startedMs, labs: labs.length })
+  }
+  console.log(summaryText(outcomes))
+  process.exitCode = outcomes.some(({ failure }) => failure !== undefined) ? 1 : 0
+}
+
+/** `isAsked`: a fault that usually does not hit one of these operations hits it at an early event. */
+function partOf(named: readonly Operation[], faults: readonly FaultName[], isAsked: boolean): Trial[] {
+  const usual = usualTrials(named).filter(({ fault }) => faults.includes(fault))
+  if (!isAsked) return usual
+  return named.map(nameOf).flatMap((operation) =>
+    faults.map((fault) => {
+      const assigned = usual.find((trial) => trial.operation === operation && trial.fault === fault)
+      return assigned ?? { operation, fault, ...(fault !== 'none' && { event: 3 }) }
+    }),
+  )
+}
+
+function operationsOf(name: string): Operation[] {
+  const exact = operations.filter((each) => nameOf(each) === name)
+  const named = exact.length > 0 ? exact : operations.filter(({ command }) => command === name)
+  if (named.length === 0) throw new LabError(`--operation ${name}: unknown operation\n${usage}`)
+  return named
+}
+
+function faultNamed(name: string): FaultName {
+  const fault = (['none', ...faultNames] as const).find((each) => each === name)
+  if (fault === undefined) throw new LabError(`--fault ${name}: unknown fault\n${usage}`)
+  return fault
+}
+
+function eventNumber(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new LabError(`--event ${text}: must be a number from 1\n${usage}`)
+  return Number(text)
 }

@@ -13,8 +13,12 @@ export interface Operation {
    * `none`: there is no cluster before or after the command.
    */
   clients: 'served' | 'stopped' | 'none'
-  /** The operation takes as long as two others. */
+  /** Long operations run first, so that both labs end at about the same time. */
   long?: true
+  /** `begin` resets the hosts, so it needs no cluster. */
+  resets?: true
+  /** Several changes of a host have the same name, and differ in their reasons. */
+  byReason?: true
   /** The command is refused after it has finished, because there is a cluster then. */
   once?: true
   /** Exit code 4 is a success too: the verdict depends on the test machine. */
@@ -28,7 +32,7 @@ export interface Operation {
 export interface Begun {
   /** The arguments after the name of the command. */
   args: string[]
-  /** Other arguments that also finish the operation. They are tested alternately with the same arguments. */
+  /** Other arguments that also finish the operation once it has its record. They are tested alternately with the same arguments. */
   finish?: string[]
   /**
    * Returns clients for the members that are never down. By default these are all members. With `follow` it is called repeatedly during

@@ -3,14 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { RunEvent } from '../../src/engine/events.ts'
 import type { Run, RunOptions } from '../instruments/run-cli.ts'
 import type { NodeName } from '../lab/lab.ts'
-import type { Cell } from './cells.ts'
-import { faultOf } from './faults.ts'
+import { faultOf, type FaultName } from './faults.ts'
 import { hosts } from './fault-cluster.ts'
 
 /** Starts the run and causes the fault at its event. The fault is undone before this function returns. */
 export async function runStruck(
   run: (options: Partial<RunOptions>) => Promise<Run>,
-  { fault, event: killAt }: Pick<Cell, 'fault' | 'event'>,
+  fault: FaultName,
+  killAt: number,
   survivor?: NodeName,
 ): Promise<Run> {
   if (fault === 'kill') return run({ killAt })
@@ -37,7 +37,7 @@ export async function runStruck(
 /** Does the same for a command without events, as soon as it is busy on a host. */
 export async function runStruckWhenBusy(
   run: (options: Partial<RunOptions>) => Promise<Run>,
-  fault: Cell['fault'],
+  fault: FaultName,
   busyHost: () => Promise<NodeName | undefined>,
 ): Promise<Run> {
   let controller: ChildProcess | undefined
@@ -47,7 +47,7 @@ export async function runStruckWhenBusy(
     let host: NodeName | undefined
     while ((host = await busyHost()) === undefined) {
       if (ended.signal.aborted) throw new Error(`the run ended before the fault: ${(await running).stdout}`)
-      await sleep(1000)
+      await sleep(500)
     }
     if (fault === 'kill' || fault === 'Ctrl-C') controller?.kill(fault === 'kill' ? 'SIGKILL' : 'SIGINT')
     const struck = faultOf(fault)

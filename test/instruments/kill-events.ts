@@ -20,25 +20,25 @@ function isKillEvent(type: RunEvent['type']): boolean {
   return killEvents.some((counted) => counted === type)
 }
 
-/** Returns a function that takes pieces of output, and returns the n-th counted event as soon as its line is complete. */
-export function nthEvent(n: number): (piece: string) => RunEvent | undefined {
-  let seen = 0
+/** Returns a function that takes pieces of output, and returns the wanted event as soon as its line is complete. */
+export function firstEvent(isWanted: (event: RunEvent) => boolean): (piece: string) => RunEvent | undefined {
   let begun = ''
   return (piece) => {
     const lines = (begun + piece).split('\n')
     begun = lines.pop() ?? ''
-    return lines.map(eventOnLine).find((event) => event !== undefined && isKillEvent(event.type) && ++seen === n)
+    return lines.map(eventOnLine).find((event) => event !== undefined && isWanted(event))
   }
 }
 
-/** Does the same for the event that announces this step of an operation. */
+/** Finds the n-th counted event. */
+export function nthEvent(n: number): (piece: string) => RunEvent | undefined {
+  let seen = 0
+  return firstEvent(({ type }) => isKillEvent(type) && ++seen === n)
+}
+
+/** Finds the event that announces this step of an operation. */
 export function stepOf(step: string): (piece: string) => RunEvent | undefined {
-  let begun = ''
-  return (piece) => {
-    const lines = (begun + piece).split('\n')
-    begun = lines.pop() ?? ''
-    return lines.map(eventOnLine).find((event) => event?.type === 'operation-step' && event.step === step)
-  }
+  return firstEvent((event) => event.type === 'operation-step' && event.step === step)
 }
 
 /** Parses an event that `--json` printed, or returns undefined for other lines. */

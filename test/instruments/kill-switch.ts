@@ -2,10 +2,10 @@
  * `node --import` loads this file before etcd-deploy, which therefore needs no code for tests. After the line of the counted event
  * number KILL_AT the process sends itself KILL_SIGNAL, before it runs any other code.
  */
-import { nthEvent, stepOf } from './kill-events.ts'
+import { firstEvent, nthEvent, stepOf } from './kill-events.ts'
+import { newMoments, type Hit } from './moments.ts'
 
-const step = process.env['KILL_AT_STEP']
-const isNext = step === undefined ? nthEvent(Number(process.env['KILL_AT'])) : stepOf(step)
+const isNext = finder(process.env)
 const signal = process.env['KILL_SIGNAL'] ?? 'SIGKILL'
 const write = process.stdout.write
 
@@ -19,3 +19,10 @@ function writeAndCount(this: typeof process.stdout, ...args: Parameters<typeof w
 }
 
 process.stdout.write = writeAndCount as typeof write
+
+function finder({ KILL_AT, KILL_AT_STEP, KILL_EXCEPT }: NodeJS.ProcessEnv): (piece: string) => unknown {
+  if (KILL_AT_STEP !== undefined) return stepOf(KILL_AT_STEP)
+  if (KILL_EXCEPT === undefined) return nthEvent(Number(KILL_AT))
+  const momentOf = newMoments(JSON.parse(KILL_EXCEPT) as Hit)
+  return firstEvent((event) => momentOf(event) !== undefined)
+}

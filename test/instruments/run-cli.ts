@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { OperationStep, RunEvent } from '../../src/engine/events.ts'
 import { eventOnLine } from './kill-events.ts'
+import type { Hit } from './moments.ts'
 import { rememberRun } from './recent-runs.ts'
 import { actWhileStopped, type Act } from './while-stopped.ts'
 
@@ -14,6 +15,8 @@ export interface RunOptions {
   killAt?: number
   /** Stops the run when this step of an operation begins. */
   killAtStep?: OperationStep
+  /** Stops the run at its first moment that is none of these. */
+  killExcept?: Hit
   /** The default is SIGKILL. */
   signal?: 'SIGKILL' | 'SIGINT' | 'SIGTERM'
   /** Runs this function at the event while the program is stopped, and then lets the program continue. */
@@ -41,12 +44,16 @@ export interface Run {
 }
 
 export function runEtcdDeploy(args: string[], options: RunOptions): Promise<Run> {
-  const { killAt, killAtStep, whileStopped, timeoutMs } = options
+  const { killAt, killAtStep, killExcept, whileStopped, timeoutMs } = options
   const signal = whileStopped === undefined ? (options.signal ?? 'SIGKILL') : 'SIGSTOP'
-  const isKilled = killAt !== undefined || killAtStep !== undefined
+  const isKilled = (killAt ?? killAtStep ?? killExcept) !== undefined
   if (isKilled && !args.includes('--json')) throw new Error('the kill switch reads the events of --json')
   const preload = isKilled ? ['--import', killSwitch] : []
-  const at = killAtStep === undefined ? { KILL_AT: String(killAt) } : { KILL_AT_STEP: killAtStep }
+  const at = {
+    KILL_AT: killAt?.toString(),
+    KILL_AT_STEP: killAtStep,
+    KILL_EXCEPT: killExcept && JSON.stringify(killExcept),
+  }
   const kill = isKilled ? { ...at, KILL_SIGNAL: signal } : {}
   const begun = performance.now()
   const child = spawn(process.execPath, [...preload, options.program ?? program, ...args], {

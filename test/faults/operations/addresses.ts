@@ -14,7 +14,7 @@ export const addressOperations: readonly Operation[] = [
       const after = otherOf('node2', before)
       await setAddresses('node2', [before, after])
       return {
-        args: ['node2', after, '--yes', '--no-snapshot'],
+        args: ['node2', after, '--yes'],
         finish: ['--yes'],
         clients: () => cluster.clients('node2'),
         end: async () => moved(cluster, { node2: after }),

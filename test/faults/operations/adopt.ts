@@ -6,7 +6,7 @@ import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
 
-const convert = ['--convert', '--yes', '--no-snapshot']
+const convert = ['--convert', '--yes']
 
 export const adoptOperations: readonly Operation[] = [
   {
@@ -25,13 +25,14 @@ export const adoptOperations: readonly Operation[] = [
     command: 'adopt',
     variant: 'revert',
     clients: 'served',
+    long: true,
     async begin(cluster) {
       await disguise(cluster.site)
-      await expectDone(cluster.site.run(['adopt', ...convert]))
+      await expectDone(cluster.site.run(['adopt', ...convert, '--no-snapshot']))
       return {
         args: ['--revert', 'node2', '--yes'],
         async end() {
-          await expectDone(cluster.site.run(['adopt', ...convert]))
+          await expectDone(cluster.site.run(['adopt', ...convert, '--no-snapshot']))
           await forgetAdoption()
         },
       }

@@ -9,7 +9,6 @@ import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
 
-const toAnother = ['--ca', '--no-snapshot']
 let revoked = 0
 let delivered = 0
 
@@ -37,7 +36,7 @@ export const certificateOperations: readonly Operation[] = [
     async begin(cluster) {
       const next = await importNextCa(cluster.site)
       return {
-        args: [...toAnother, '--to', 'imported', '--no-pause'],
+        args: ['--ca', '--to', 'imported', '--no-pause'],
         clients: () => cluster.clients(),
         follow: true,
         async end() {
@@ -55,9 +54,9 @@ export const certificateOperations: readonly Operation[] = [
       const { generation } = await storeOf(cluster.site)
       await importNextCa(cluster.site)
       for (const more of [[], ['--continue']])
-        await expectDone(cluster.site.run(['rotate-certs', ...toAnother, '--to', 'imported', ...more]))
+        await expectDone(cluster.site.run(['rotate-certs', '--ca', '--no-snapshot', '--to', 'imported', ...more]))
       return {
-        args: [...toAnother, '--abort'],
+        args: ['--ca', '--abort'],
         clients: () => cluster.clients(),
         follow: true,
         async end() {
@@ -108,6 +107,7 @@ export const certificateOperations: readonly Operation[] = [
     command: 'tls enable',
     clients: 'served',
     long: true,
+    resets: true,
     async begin(cluster) {
       await cluster.renew({ tls: { mode: 'off' } })
       const plain = hosts.map((name) => ({
@@ -115,7 +115,7 @@ export const certificateOperations: readonly Operation[] = [
         url: `http://${String(cluster.site.inventory.nodes[name]?.address)}:2379`,
       }))
       return {
-        args: ['--yes', '--no-pause', '--no-snapshot'],
+        args: ['--yes', '--no-pause'],
         async clients() {
           const secured = await cluster.clients().catch(() => ({ endpoints: [] }))
           return { ...secured, endpoints: [...plain, ...secured.endpoints] }

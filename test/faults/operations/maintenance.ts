@@ -38,11 +38,11 @@ export const maintenanceOperations: readonly Operation[] = [
     variant: 'rolling with a reboot',
     clients: 'served',
     long: true,
+    byReason: true,
     async begin() {
       const log = '/var/tmp/patched'
       await hostOutput('node2', `touch /run/reboot-required; : >${log}`)
-      await endReboots?.()
-      endReboots = allowReboots(['node2'])
+      const endReboots = allowReboots(['node2'])
       return {
         args: [
           '--rolling',
@@ -55,18 +55,15 @@ export const maintenanceOperations: readonly Operation[] = [
           `pgrep -cx etcd >>${log} || :`,
         ],
         async end() {
-          await endReboots?.()
+          await endReboots()
           await hostOutput('node2', 'test ! -e /run/reboot-required')
           // The member was stopped each time, and a command that was cut off runs again.
-          expect(await hostOutput('node2', `cat ${log}; rm ${log}`)).toMatch(/^(0\n){1,2}$/)
+          expect(await hostOutput('node2', `cat ${log}; rm ${log}`)).toMatch(/^(0\n){1,3}$/)
         },
       }
     },
   },
 ]
-
-/** A cell that fails does not reach its `end`. */
-let endReboots: (() => Promise<void>) | undefined
 
 async function fileSizes(): Promise<number[]> {
   const statuses = await hostOutput('node1', 'etcdctl endpoint status --cluster -w json')

@@ -6,7 +6,7 @@ import type { Site } from '../../integration/support/site.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
 
-const leave = ['member remove', 'node3', '--yes', '--no-snapshot']
+const leave = ['member remove', 'node3', '--yes']
 const join = ['member add', 'node3', '--yes']
 
 export const memberOperations: readonly Operation[] = [
@@ -30,7 +30,7 @@ export const memberOperations: readonly Operation[] = [
     command: 'member add',
     clients: 'served',
     async begin(cluster) {
-      await expectDone(cluster.site.run(leave))
+      await expectDone(cluster.site.run([...leave, '--no-snapshot']))
       namedAgain(cluster.site)
       return { args: join.slice(1), clients: () => cluster.clients('node3') }
     },
@@ -48,6 +48,7 @@ export const memberOperations: readonly Operation[] = [
     // The alarm stops all writes from the beginning.
     clients: 'none',
     long: true,
+    resets: true,
     async begin(cluster) {
       await cluster.renew({ settings: { 'corrupt-check-time': '2s' } })
       await writeRightValue()

@@ -38,7 +38,7 @@ export const recoverOperations: readonly Operation[] = [
           expect(nodesInFile(site)).toEqual(['node1'])
           expect((await storeOf(site)).ended).toMatchObject(lost.map((name) => ({ name, gone: true })))
           await expectDone(site.run('plan'))
-          // The old cluster runs again for the next cell, which also proves that the renamed data is intact.
+          // The old cluster runs again for the next trial, which also proves that the renamed data is intact.
           await bringBack()
           site.edit({})
           rmSync(site.pki, { recursive: true })

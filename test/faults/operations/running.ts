@@ -15,6 +15,8 @@ export const runningOperations: readonly Operation[] = [
     command: 'up',
     variant: 'from nothing',
     clients: 'none',
+    long: true,
+    resets: true,
     async begin(cluster) {
       await cluster.clear()
       return { args: [] }
@@ -74,6 +76,7 @@ export const runningOperations: readonly Operation[] = [
     command: 'snapshot restore',
     clients: 'none',
     once: true,
+    long: true,
     async begin({ site }) {
       const file = join(site.folder, 'restored.db')
       rmSync(file, { force: true })

@@ -1,23 +1,24 @@
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import type { Operation } from '../operation.ts'
 
-/** These operations run last, because they leave clusters with other releases. */
 export const upgradeOperations: readonly Operation[] = [
   { ...to('3.5.16', '3.5.30'), variant: 'a patch release' },
-  { ...to('3.6.16', '3.7.3'), variant: 'the next series', long: true },
-  { ...to('3.7.3', '3.6.16'), variant: 'a downgrade', long: true },
+  { ...to('3.6.16', '3.7.3'), variant: 'the next series' },
+  { ...to('3.7.3', '3.6.16'), variant: 'a downgrade' },
 ]
 
 function to(from: string, release: string): Operation {
   return {
     command: 'upgrade',
     clients: 'served',
+    long: true,
+    resets: true,
     async begin(cluster) {
       await cluster.renew({ version: from })
       const binaries = { file: (await oneRelease(release)).tarball }
       cluster.site.edit({ binaries })
       return {
-        args: [release, '--yes', '--no-snapshot'],
+        args: [release, '--yes'],
         finish: ['--yes'],
         // The command has edited the inventory, so later edits must contain the new version.
         end: async () => cluster.site.edit({ version: release }),

@@ -1,35 +1,28 @@
-import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { footprint } from '../support/footprint.ts'
 import { message } from '../support/message.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
 
 /** There are two clusters of one member each. The first one gets the data of the second. */
-const included = isIncluded('faults of data')
 let site: Site
 
 beforeAll(async () => {
-  if (!included) return
   await labReset(['node1', 'node2'])
   site = await newSite({ nodes: ['node1'] })
   const other = await newSite({ nodes: ['node2'] })
   await Promise.all([site, other].map((each) => expectDone(each.run('up'))))
   other.remove()
-  return async () => {
-    site.remove()
-    await labReset(['node1', 'node2'])
-  }
+  return () => site.remove()
 })
 
-test.runIf(included)(
+test(
   'up reports data of another cluster and does not touch it; the member starts again with its own data',
   async () => {
     await hostOutput('node1', 'etcdctl put kept through-it-all')
     await hostOutput('node1', 'systemctl stop etcd; mv /var/lib/etcd/member /var/lib/etcd.kept')
-    onTestFinished(() => labReset(['node1', 'node2']).then(() => {}))
     const archive = await hostOutput('node2', 'systemctl stop etcd; tar -C /var/lib/etcd -czf - member | base64')
     await hostOutput('node1', 'base64 -d | tar -C /var/lib/etcd -xzpf - && systemctl start --no-block etcd', archive)
     await hostOutput('node1', 'timeout 30 sh -c "until pidof etcd && etcdctl member list; do sleep 0.2; done"')

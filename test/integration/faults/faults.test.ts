@@ -1,32 +1,13 @@
-import { afterAll, test } from 'vitest'
-import { cellName, repeating } from '../../faults/cells.ts'
-import { readFinished } from '../../faults/finished.ts'
+import { expect, onTestFinished, test } from 'vitest'
 import { FaultCluster } from '../../faults/fault-cluster.ts'
-import { nameOf } from '../../faults/operation.ts'
-import { operations } from '../../faults/operations.ts'
-import { runCell } from '../../faults/run-cell.ts'
-import { sampleOf } from '../../faults/sample.ts'
-import { testSeed } from '../../instruments/seeded.ts'
-import { labUp } from '../../lab/lab.ts'
-import { ending } from '../support/run-events.ts'
+import { runTrial } from '../../faults/run-trial.ts'
 
-/** Runs one or two cells of `npm run test:faults`, which the seed chooses. */
-const seed = testSeed()
-const cluster = new FaultCluster()
-afterAll(() => cluster.forget())
-
-test.each(sampleOf(operations, readFinished().events, seed).map((cell) => ({ ...cell, name: cellName(cell) })))(
-  '$name: the same command succeeds when it runs again, and no data is lost',
-  { timeout: 600_000 },
-  async ({ name, ...cell }) => {
-    await labUp({ hosts: 3 })
-    const operation = operations.find((each) => nameOf(each) === cell.operation)
-    if (operation === undefined) throw new Error(`unknown operation: ${cell.operation}`)
-    console.log(`${name}; repeat with: ${repeating(cell, seed)}`)
-    const run = await runCell(cluster, operation, cell).catch((error: unknown) => {
-      cluster.forget()
-      throw error
-    })
-    console.log(ending(run))
-  },
-)
+/** `npm run test:faults` does this for every operation. */
+test('up that is killed at each of its changes finishes, and no data is lost', { timeout: 400_000 }, async () => {
+  const cluster = new FaultCluster()
+  onTestFinished(() => cluster.forget())
+  const { failure, hits } = await runTrial(cluster, { operation: 'up: a change of settings', fault: 'kill' })
+  expect(failure, hits.join('\n')).toBeUndefined()
+  for (const host of ['node1', 'node2', 'node3'])
+    expect(hits).toContainEqual(expect.stringMatching(`^during .* · ${host} · `))
+})

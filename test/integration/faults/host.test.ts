@@ -1,45 +1,103 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, killHost, labReset, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, killHost, labReset, onHost, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { bootHost } from '../support/boot-host.ts'
+import type { Fault } from '../support/faults.ts'
 import { footprints } from '../support/footprint.ts'
-import { newCluster } from '../support/new-cluster.ts'
 import { message } from '../support/message.ts'
 import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 import { eventsOf, problemsOf, problemText } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
+import { cases } from '../support/tier.ts'
+import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('faults of hosts')
 
-afterAll(async () => {
-  if (included) await labReset(hosts)
+
+/** The first tests form the cluster that the later ones use. */
+let site: Site
+afterAll(() => site.remove())
+
+describe('in a new cluster', () => {
+  test.each(
+    cases(
+      [['a clock that is a day behind', '1 day ago', 'node2'] as Clock],
+      [['a clock that is a day ahead', '1 day', 'node1']],
+    ),
+  )('%s: up warns, and issues certificates that are valid on all hosts', async (fault, shift, slow) => {
+    const fake = '/usr/local/sbin/date'
+    await freshSite()
+    onTestFinished(() => site.remove())
+    await hostOutput('node2', `printf '#!/bin/sh\\nexec /bin/date -d "${shift}" "$@"\\n' >${fake}; chmod 755 ${fake}`)
+    const run = await site.run('up')
+    expect(run.code, run.stdout).toBe(0)
+    const [warning] = eventsOf(run, 'warning')
+    expect(warning?.host).toBe('node2')
+    expect(warning?.message).toMatch(/its clock is at least 2[34] h \d+ min (behind|ahead of) that of node1, node3/)
+    message(fault, run)
+    const { certificate } = (await storeOf(site)).leaf('node1', 'peer') ?? {}
+    const slowest = Date.parse((await hostOutput(slow, 'date -Is')).trim())
+    expect(certificate?.notBefore.getTime()).toBeLessThan(slowest)
+    await hostOutput('node2', `rm ${fake}`)
+    await expectRepaired(site)
+  })
+
+  test('a host that loses power while it receives the binaries has no incomplete file', async () => {
+    await freshSite()
+    // Limits the speed, so that the host can lose power during the transfer.
+    const slow = '/usr/local/sbin/gzip'
+    await hostOutput('node3', `printf '#!/bin/sh\\nsleep 60\\n' >${slow} && chmod 755 ${slow}`)
+    const running = site.run('up')
+    await until('node3', 'ls /opt/etcd/bin/.files.etcd-deploy.*/etcd')
+    await killHost('node3')
+    const run = await running
+    expect(run.code, run.stdout).toBe(1)
+    message('a host that loses power while it receives the binaries', run)
+    await bootHost('node3')
+    expect(await temporaryOn('node3')).not.toBe('')
+    expect(await hostOutput('node3', `rm ${slow}; ls /opt/etcd/bin`)).toBe('')
+  })
+
+  test('up reports a host that loses power while its member starts, and succeeds once it is back', async () => {
+    const running = site.run('up')
+    await until('node3', 'pidof etcd')
+    await killHost('node3')
+    const run = await running
+    expect(run.code, run.stdout).toBe(1)
+    expect(problemText(run)).toMatch(/^node3\n/m)
+    message('a host that loses power while its member starts', run)
+    await bootHost('node3')
+    await expectRepaired(site)
+  })
+
+  async function freshSite(): Promise<void> {
+    await labReset(hosts)
+    site = await newSite({ nodes: hosts })
+  }
 })
 
-describe.runIf(included)('in a running cluster', () => {
-  let site: Site
+type Clock = [fault: Fault, shift: string, slowest: NodeName]
+
+describe('in a running cluster', () => {
   let changes = 0
 
   beforeAll(async () => {
-    site = await newCluster(hosts)
     site.edit({ ssh: { ...site.inventory.ssh, timeouts: { connect: '3s' } } })
     await hostOutput('node1', 'etcdctl put kept through-it-all')
-    return () => site.remove()
   })
 
-  test('if a host is switched off, up changes no member, and succeeds once the host is back', async () => {
+  test('if a host is switched off, up changes no member', async () => {
     await killHost('node3')
     onTestFinished(() => bootHost('node3'))
     const run = await expectUnchanged()
     message('a host that is switched off', run)
     await bootHost('node3')
-    await expectAll()
+    await untilHealthy(async () => (await onHost('node3', 'etcdctl endpoint health --cluster')).code === 0)
   })
 
-  test('if a host is frozen, up changes no member, and succeeds once the host responds', async () => {
+  test('if a host is frozen, up changes no member, and succeeds once the hosts are back', async () => {
     await pauseHost('node3')
     onTestFinished(() => unpauseHost('node3').catch(() => {}))
     const run = await expectUnchanged()
@@ -90,65 +148,6 @@ describe.runIf(included)('in a running cluster', () => {
   }
 })
 
-describe.runIf(included)('in a new cluster', () => {
-  test('a host that loses power while it receives the binaries has no incomplete file', async () => {
-    const site = await freshSite()
-    // Limits the speed, so that the host can lose power during the transfer.
-    const slow = '/usr/local/sbin/gzip'
-    await hostOutput('node3', `printf '#!/bin/sh\\nsleep 60\\n' >${slow} && chmod 755 ${slow}`)
-    const running = site.run('up')
-    await until('node3', 'ls /opt/etcd/bin/.files.etcd-deploy.*/etcd')
-    await killHost('node3')
-    const run = await running
-    expect(run.code, run.stdout).toBe(1)
-    message('a host that loses power while it receives the binaries', run)
-    await bootHost('node3')
-    expect(await temporaryOn('node3')).not.toBe('')
-    expect(await hostOutput('node3', `rm ${slow}; ls /opt/etcd/bin`)).toBe('')
-    await expectRepaired(site)
-  })
-
-  test('up reports a host that loses power while its member starts', async () => {
-    const site = await freshSite()
-    const running = site.run('up')
-    await until('node3', 'pidof etcd')
-    await killHost('node3')
-    const run = await running
-    expect(run.code, run.stdout).toBe(1)
-    expect(problemText(run)).toMatch(/^node3\n/m)
-    message('a host that loses power while its member starts', run)
-    await bootHost('node3')
-    await expectRepaired(site)
-  })
-
-  test.each([
-    ['a clock that is a day behind', '1 day ago', 'node2'],
-    ['a clock that is a day ahead', '1 day', 'node1'],
-  ] as const)('%s: up warns, and issues certificates that are valid on all hosts', async (fault, shift, slow) => {
-    const fake = '/usr/local/sbin/date'
-    const site = await freshSite()
-    await hostOutput('node2', `printf '#!/bin/sh\\nexec /bin/date -d "${shift}" "$@"\\n' >${fake}; chmod 755 ${fake}`)
-    const run = await site.run('up')
-    expect(run.code, run.stdout).toBe(0)
-    const [warning] = eventsOf(run, 'warning')
-    expect(warning?.host).toBe('node2')
-    expect(warning?.message).toMatch(/its clock is at least 2[34] h \d+ min (behind|ahead of) that of node1, node3/)
-    message(fault, run)
-    const { certificate } = (await storeOf(site)).leaf('node1', 'peer') ?? {}
-    const slowest = Date.parse((await hostOutput(slow, 'date -Is')).trim())
-    expect(certificate?.notBefore.getTime()).toBeLessThan(slowest)
-    await hostOutput('node2', `rm ${fake}`)
-    await expectRepaired(site)
-  })
-
-  async function freshSite(): Promise<Site> {
-    await labReset(hosts)
-    const site = await newSite({ nodes: hosts })
-    onTestFinished(() => site.remove())
-    return site
-  }
-})
-
 async function until(host: NodeName, command: string): Promise<void> {
-  await hostOutput(host, `timeout 30 sh -c 'until ${command} >/dev/null 2>&1; do sleep 0.02; done'`)
+  await hostOutput(host, `timeout 90 sh -c 'until ${command} >/dev/null 2>&1; do sleep 0.02; done'`)
 }

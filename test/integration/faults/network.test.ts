@@ -1,56 +1,58 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, test } from 'vitest'
 import type { NodeOptions } from '../../../src/inventory/define.ts'
-import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { lockIsFree } from '../kill/leftovers.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { newCluster } from '../support/new-cluster.ts'
 import { startTimes } from '../support/served-certificates.ts'
 import { message } from '../support/message.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { problemsOf } from '../support/run-events.ts'
-import { isIncluded } from '../support/is-included.ts'
+import { expectDone, problemsOf } from '../support/run-events.ts'
 
+/** Both tests mostly wait, so they run at the same time, on different hosts. */
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const included = isIncluded('faults of networks')
+const others: NodeName[] = ['node4', 'node5', 'node6']
 
-afterAll(async () => {
-  if (included) await labReset(hosts)
+beforeAll(async () => {
+  await labReset([...hosts, ...others])
+  return () => Promise.all(others.map((host) => onHost(host, 'systemctl disable --now etcd')))
 })
 
-test.runIf(included)(
+
+test.concurrent(
   'a member that starts while SSH is cut becomes healthy by itself, and the next up need not start it',
   { timeout: 300_000 },
-  async () => {
-    await labReset(hosts)
-    const site = await newSite({ nodes: hosts })
+  async ({ expect, onTestFinished }) => {
+    const site = await newSite({ nodes: others })
     onTestFinished(() => site.remove())
     const running = site.run('up')
-    await hostOutput('node2', "timeout 30 sh -c 'until pidof etcd; do sleep 0.02; done'")
-    await cutFromController(['node2'])
+    await hostOutput('node5', "timeout 90 sh -c 'until pidof etcd; do sleep 0.02; done'")
+    onTestFinished(() => restoreController(['node5']))
+    await cutFromController(['node5'])
     const run = await running
     expect(run.code, run.stdout).toBe(1)
-    expect(problemsOf(run)).toMatchObject([{ host: 'node2', message: expect.stringContaining('was lost') }])
+    expect(problemsOf(run)).toMatchObject([{ host: 'node5', message: expect.stringContaining('was lost') }])
     message('SSH is cut while the member starts', run)
-    await hostOutput('node1', 'etcdctl endpoint health --cluster')
-    await hostOutput('node1', 'etcdctl put kept through-it-all')
-    const started = await startTimes(hosts)
-    await restoreController(['node2'])
+    await hostOutput('node4', 'etcdctl endpoint health --cluster')
+    await hostOutput('node4', 'etcdctl put kept through-it-all')
+    const started = await startTimes(others)
+    await restoreController(['node5'])
     await expectRepaired(site)
-    expect(await startTimes(hosts)).toEqual(started)
-    expect(await hostOutput('node2', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
+    expect(await startTimes(others)).toEqual(started)
+    expect(await hostOutput('node5', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
   },
 )
 
-test.runIf(included)(
-  'if a controller loses its network for two minutes, a second one takes over, and no script of the first changes anything later',
+test.concurrent(
+  'if a controller loses its network, a second one takes over, and no script of the first changes anything later',
   { timeout: 600_000 },
-  async () => {
-    const site = await newCluster(hosts)
+  async ({ expect, onTestFinished }) => {
+    const site = await newSite({ nodes: hosts })
     onTestFinished(() => site.remove())
+    await expectDone(site.run('up'))
     await hostOutput('node1', 'etcdctl put kept through-it-all')
     const { leader } = await leadership('node1')
     const [first = 'node1'] = hosts.filter((host) => host !== leader)
@@ -64,10 +66,12 @@ test.runIf(included)(
     onTestFinished(() => one.signal('SIGKILL'))
     await one.printed(new RegExp(`"host":"${first}","what":"restart the member","state":"waiting for peers"`))
     expect(await hostOutput(first, settings)).toContain('10001')
+    onTestFinished(() => restoreController(hosts))
     await cutFromController(hosts)
     const sinceMs = performance.now()
 
     const other = await secondController(site)
+    onTestFinished(() => other.remove())
     const run = await other.run('up')
     expect(run.code, run.stdout).toBe(3)
     expect(problemsOf(run)[0]?.answered).toMatch(/held by .*, etcd-deploy up, since 20/)
@@ -81,7 +85,8 @@ test.runIf(included)(
     expect(gone.code, gone.output).toBe(1)
     expect(problemsOf(gone)[0]?.message).toMatch(/was lost/)
     message('a controller without network', gone)
-    await sleep(Math.max(0, 120_000 - (performance.now() - sinceMs)))
+    // After 70 s its script would roll the member back.
+    await sleep(Math.max(0, 75_000 - (performance.now() - sinceMs)))
     await restoreController(hosts)
     await sleep(3000)
     expect([await footprints(hosts), await startTimes(hosts)]).toEqual([after, started])
@@ -99,7 +104,6 @@ const settings = 'grep SNAPSHOT_COUNT /etc/etcd/etcd.env'
 /** Connects by IPv6, which the firewall rules below do not cut, and has other settings. */
 async function secondController(of: Site): Promise<Site> {
   const other = await newSite({ nodes: hosts, from: of })
-  onTestFinished(() => other.remove())
   const nodes = hosts.map((name): [string, NodeOptions] => {
     const { address, address6 } = labHost(name)
     return [name, { address, ssh: { host: address6 } }]
@@ -112,7 +116,6 @@ const rules = ['INPUT ! -i lo -p tcp --dport 22', 'OUTPUT ! -o lo -p tcp --sport
 
 /** Drops all IPv4 packets of SSH, in both directions. */
 async function cutFromController(from: readonly NodeName[]): Promise<void> {
-  onTestFinished(() => restoreController(from))
   await on(from, (rule) => `iptables -w -I ${rule} -j DROP`)
 }
 

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { RequestListener } from 'node:http'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { arm64, release, serve, sha256 } from '../../unit/binaries/fakes.ts'
 import { labReset } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
@@ -101,6 +101,5 @@ describe('a tarball from a mirror', () => {
 
 test('up succeeds with a valid tarball, and nothing is left of the invalid ones', async () => {
   site.edit({ binaries: { file: whole.path } })
-  onTestFinished(async () => void (await labReset(['node1'])))
   await expectRepaired(site)
 })

@@ -1,29 +1,31 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { startLoopbackCluster } from '../../instruments/loopback-cluster.ts'
 import type { LoopbackCluster } from '../../instruments/loopback-cluster.ts'
 import { reportLine, startRecorder } from '../../instruments/recorder.ts'
-import { testSeed } from '../../instruments/seeded.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { cases } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
-/** The oldest release, the newest and one between cover each generation of etcd's server. Without FULL one of them is tested. */
-const generations = ready.filter(({ version }) => ['3.3.25', '3.5.30', '3.7.3'].includes(version))
-const newest = generations.at(-1)
-const seed = testSeed()
-const releases = generations.filter((_, index) => process.env['FULL'] === '1' || index === seed % generations.length)
+const tarballOf = (wanted: string): string => ready.find(({ version }) => version === wanted)?.tarball ?? ''
+/** The oldest release, the newest and one between cover each generation of etcd's server. */
+const kinds = cases(
+  [
+    ['3.6.16', 'off'],
+    ['3.6.16', 'mutual with auth'],
+  ],
+  ['3.3.25', '3.5.30', '3.7.3'].filter(tarballOf).map((version) => [version, 'mutual']),
+)
 
 let cluster: LoopbackCluster | undefined
 afterEach(() => cluster?.end())
 
-describe.each(releases)('recorder on etcd $version', ({ version, tarball }) => {
-  test.each(version === newest?.version ? ['off', 'mutual with auth'] : ['mutual'])(
-    'members that are killed and started again lose no data (TLS %s)',
-    async (mode) => {
-      cluster = await startLoopbackCluster(tarball, { mutualTls: mode !== 'off' })
+test.each(kinds)('etcd %s with TLS %s: members that are killed and started again lose no data',
+    async (version, mode) => {
+      cluster = await startLoopbackCluster(tarballOf(version), { mutualTls: mode !== 'off' })
       const { endpoints, tls } = cluster
       const recorder = await startRecorder({ endpoints, ...(tls ? { tls } : {}) })
       if (mode === 'mutual with auth') {
@@ -49,10 +51,9 @@ describe.each(releases)('recorder on etcd $version', ({ version, tarball }) => {
       expect(report.longestGapMs).toBeGreaterThan(100)
     },
   )
-})
 
 test('the recorder detects the loss if two of three members start again without their data', async () => {
-  cluster = await startLoopbackCluster(newest?.tarball ?? '')
+  cluster = await startLoopbackCluster(tarballOf('3.6.16'))
   const { endpoints, kill, wipe, start } = cluster
   const recorder = await startRecorder({ endpoints })
   await sleep(500)

@@ -1,0 +1,60 @@
+import { repeating, trialName, type Result, type Trial } from './trials.ts'
+
+export interface Outcome extends Result {
+  trial: Trial
+  /** Why the first attempt failed, if the second one passed. */
+  unstable?: string
+}
+
+export interface Running {
+  labs: readonly { run(trial: Trial): Promise<Result> }[]
+  /** A trial that fails runs once more at the end, alone. */
+  repeats: boolean
+  /** Also prints the moments of the faults of a trial that passes. */
+  isVerbose: boolean
+  /** A trial fails if its fault did not happen, because the run had fewer events. */
+  mustHit: boolean
+  say(text: string): void
+  onPassed?(outcome: Outcome): void
+}
+
+/** Each lab takes the next trial as soon as it is free. Returns the outcomes in the order of the trials. */
+export async function runTrials(trials: readonly Trial[], running: Running): Promise<Outcome[]> {
+  const outcomes: Outcome[] = []
+  const left = trials.entries()
+  await Promise.all(
+    running.labs.map(async (lab) => {
+      for (const [index, trial] of left) outcomes[index] = await attempt(lab, trial, running)
+    }),
+  )
+  const [lab] = running.labs
+  if (!running.repeats || lab === undefined) return outcomes
+  for (const [index, { trial, failure }] of outcomes.entries()) {
+    if (failure === undefined) continue
+    const again = await attempt(lab, trial, running)
+    outcomes[index] = again.failure === undefined ? { ...again, unstable: failure } : again
+  }
+  return outcomes
+}
+
+/** The last line is the number of passed and failed trials. */
+export function summaryText(outcomes: readonly Outcome[]): string {
+  const failed = outcomes.filter(({ failure }) => failure !== undefined)
+  return [
+    ...outcomes.filter(({ unstable }) => unstable !== undefined).map(({ trial }) => `unstable: ${trialName(trial)}`),
+    ...failed.map(({ trial }) => `failed: ${repeating(trial)}`),
+    `${outcomes.length - failed.length} passed, ${failed.length} failed`,
+  ].join('\n')
+}
+
+async function attempt(lab: Running['labs'][number], trial: Trial, running: Running): Promise<Outcome> {
+  const outcome: Outcome = { trial, ...(await lab.run(trial)) }
+  const { seconds, hits } = outcome
+  if (running.mustHit && trial.fault !== 'none' && hits.length === 0) outcome.failure ??= 'the fault did not happen'
+  const { failure } = outcome
+  const moments = failure !== undefined || running.isVerbose ? hits.map((hit) => `    ${hit}`) : []
+  const line = `${failure === undefined ? '✓' : '✗'} ${trialName(trial)}: hit ${hits.length} times in ${seconds} s`
+  running.say([line, ...moments, ...(failure === undefined ? [] : [failure])].join('\n'))
+  if (failure === undefined) running.onPassed?.(outcome)
+  return outcome
+}

@@ -1,0 +1,67 @@
+import { seededRandom } from '../instruments/seeded.ts'
+import { faultNames, type FaultName } from './faults.ts'
+import { nameOf, type Operation } from './operation.ts'
+
+/** One operation with one kind of fault. */
+export interface Trial {
+  operation: string
+  fault: FaultName
+  /** The first event is 1. A `kill` without an event is a chain of kills. */
+  event?: number
+}
+
+export interface Result {
+  seconds: number
+  /** The moments at which the fault happened. */
+  hits: string[]
+  /** The number of events of the first run. */
+  events: number
+  failure?: string
+}
+
+/** Each fault other than `kill` hits a few operations, where it does the most harm. Each event is the begin of a change. */
+export const otherFaults: readonly Trial[] = [
+  { fault: 'Ctrl-C', operation: 'up: a change of settings', event: 5 },
+  { fault: 'Ctrl-C', operation: 'member replace', event: 4 },
+  { fault: 'ssh reset', operation: 'rotate-certs', event: 3 },
+  { fault: 'ssh reset', operation: 'down', event: 3 },
+  { fault: 'frozen', operation: 'restart', event: 5 },
+  { fault: 'frozen', operation: 'backup now', event: 1 },
+  { fault: 'power cut', operation: 'up: a change of settings', event: 3 },
+  { fault: 'power cut', operation: 'snapshot restore', event: 4 },
+  { fault: 'peers cut off', operation: 'restart', event: 3 },
+  { fault: 'peers cut off', operation: 'member remove', event: 4 },
+  { fault: 'disk full', operation: 'certs revoke', event: 3 },
+  { fault: 'disk full', operation: 'rotate-certs', event: 3 },
+  { fault: 'no sudo', operation: 'start', event: 3 },
+  { fault: 'no sudo', operation: 'member add', event: 4 },
+]
+
+/** The trials of `npm run test:faults` for these operations, the long ones first. */
+export function usualTrials(operations: readonly Operation[]): Trial[] {
+  const names = operations.toSorted((a, b) => Number(b.long ?? false) - Number(a.long ?? false)).map(nameOf)
+  const chains = names.map((operation): Trial => ({ operation, fault: 'kill' }))
+  return [...chains, ...otherFaults.filter(({ operation }) => names.includes(operation))]
+}
+
+/** For an operation with this number of events: a single kill at each, and every other fault at one, which the seed chooses. */
+export function releaseTrials(operation: string, events: number, seed: string): Trial[] {
+  const all = Array.from({ length: events }, (_, index) => index + 1)
+  const drawn = (fault: string): number => {
+    const own = Buffer.from(`${seed} ${operation} ${fault}`).reduce((sum, byte) => Math.imul(sum, 31) + byte, 0)
+    return 1 + Math.floor(seededRandom(own)() * events)
+  }
+  return faultNames.flatMap((fault) =>
+    (fault === 'kill' ? all : [drawn(fault)]).map((event) => ({ operation, fault, event })),
+  )
+}
+
+export function trialName({ operation, fault, event }: Trial): string {
+  return [operation, fault, ...(event === undefined ? [] : [`event ${event}`])].join(' · ')
+}
+
+/** Returns the command that repeats this trial. */
+export function repeating({ operation, fault, event }: Trial): string {
+  const at = event === undefined ? '' : ` --event ${event}`
+  return `npm run test:faults -- --operation '${operation}' --fault '${fault}'${at}`
+}

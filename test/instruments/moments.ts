@@ -1,0 +1,37 @@
+import type { RunEvent } from '../../src/engine/events.ts'
+
+/** The moments of an operation at which earlier runs were killed. */
+export interface Hit {
+  moments: string[]
+  /** Changes with the same name differ if their reasons do. */
+  byReason: boolean
+}
+
+/**
+ * Returns a function that takes the events of one run in their order, and names each moment that was not hit yet. A moment has the same
+ * name in every run, although a run that resumes has fewer events before it.
+ */
+export function newMoments({ moments, byReason }: Hit): (event: RunEvent) => string | undefined {
+  let stage = ''
+  const changes = new Map<string, string>()
+  const nameOf = (event: RunEvent): string | undefined => {
+    if (event.type === 'stage-begin') stage = event.stage
+    if (event.type === 'change-begin') {
+      const change = [stage, event.host, event.what.replaceAll(time, 'TIME'), ...(byReason ? [event.why] : [])]
+      changes.set(event.id, change.join(' · '))
+      return `during ${changes.get(event.id)}`
+    }
+    if (event.type === 'change-end') return event.outcome === 'done' ? `after ${changes.get(event.id)}` : undefined
+    // The controller has prepared the stage, for example in pki/, but no host knows of it.
+    if (event.type === 'wave') return `before ${stage}`
+    // Nothing happens between the removal of the record and the report.
+    if (event.type === 'operation-step') return event.step === 'report' ? undefined : `step ${event.step}`
+    return ['lock-taken', 'record-written', 'record-removed'].includes(event.type) ? event.type : undefined
+  }
+  return (event) => {
+    const name = nameOf(event)
+    return name === undefined || moments.includes(name) ? undefined : name
+  }
+}
+
+const time = /\d{4}-?\d\d-?\d\dT[\d:.Z-]+/g

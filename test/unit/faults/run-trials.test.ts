@@ -1,0 +1,69 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { pageText } from '../../faults/page-text.ts'
+import { runRelease } from '../../faults/release.ts'
+import { runTrials, summaryText, type Running } from '../../faults/run-trials.ts'
+import { trialName, type Trial } from '../../faults/trials.ts'
+
+/** Two labs, in which each named trial fails this many times. `ran` lists all attempts. */
+function twoLabs(failures: Record<string, number> = {}, hits = ['here', 'there']): Running & { ran: string[] } {
+  const ran: string[] = []
+  const labs = [1, 2].map((lab) => ({
+    async run(trial: Trial) {
+      const name = trialName(trial)
+      ran.push(`${lab}: ${name}`)
+      const fails = ran.filter((each) => each.endsWith(name)).length <= (failures[name] ?? 0)
+      return { seconds: 5, hits, events: 2, ...(fails && { failure: 'a write was lost' }) }
+    },
+  }))
+  return { labs, ran, repeats: true, isVerbose: false, mustHit: true, say() {} }
+}
+
+const trials: Trial[] = [
+  { operation: 'restart', fault: 'kill' },
+  { operation: 'down', fault: 'kill' },
+  { operation: 'restart', fault: 'frozen', event: 3 },
+]
+const failures = { 'restart · kill': 1, 'down · kill': 2 }
+
+test('the labs share the trials, and one lab repeats each failure once at the end', async () => {
+  const running = twoLabs(failures)
+  const outcomes = await runTrials(trials, running)
+  expect(running.ran).toEqual([
+    '1: restart · kill',
+    '2: down · kill',
+    '1: restart · frozen · event 3',
+    '1: restart · kill',
+    '1: down · kill',
+  ])
+  expect(summaryText(outcomes).split('\n')).toEqual([
+    'unstable: restart · kill',
+    "failed: npm run test:faults -- --operation 'down' --fault 'kill'",
+    '2 passed, 1 failed',
+  ])
+})
+
+test('a trial whose fault did not happen fails', async () => {
+  expect(summaryText(await runTrials(trials, twoLabs({}, [])))).toMatch(/0 passed, 3 failed$/)
+})
+
+test('the page shows kills, other faults, failures and unstable trials', async () => {
+  const page = pageText(await runTrials(trials, twoLabs(failures)), ['Commit abc'])
+  expect(page).toContain('**2 trials passed and 1 failed, with 4 kills.**')
+  expect(page).toContain('| restart | 2 (unstable) | frozen | 10 |')
+  expect(page).toContain('| down | 2 (**failed**) |  | 5 |')
+  expect(page).toContain('- Commit abc\n')
+})
+
+test('a run for a release resumes with the trials that have not passed', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'faults-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const release = { program: 'one', file: join(folder, 'one.json'), operations: ['restart'], isWanted: () => true }
+  const first = await runRelease(release, twoLabs({ 'restart · kill · event 2': 2 }))
+  expect(summaryText(first)).toMatch(/\n9 passed, 1 failed$/)
+  const again = twoLabs()
+  expect(summaryText(await runRelease(release, again))).toBe('10 passed, 0 failed')
+  expect(again.ran).toEqual(['1: restart · kill · event 2'])
+})
