@@ -18,22 +18,19 @@ beforeAll(async () => {
   return () => site.remove()
 })
 
-test(
-  'up reports data of another cluster and does not touch it; the member starts again with its own data',
-  async () => {
-    await hostOutput('node1', 'etcdctl put kept through-it-all')
-    await hostOutput('node1', 'systemctl stop etcd; mv /var/lib/etcd/member /var/lib/etcd.kept')
-    const archive = await hostOutput('node2', 'systemctl stop etcd; tar -C /var/lib/etcd -czf - member | base64')
-    await hostOutput('node1', 'base64 -d | tar -C /var/lib/etcd -xzpf - && systemctl start --no-block etcd', archive)
-    await hostOutput('node1', 'timeout 30 sh -c "until pidof etcd && etcdctl member list; do sleep 0.2; done"')
-    const before = await footprint('node1')
-    const run = await site.run('up')
-    expect(run.code, run.stdout).toBe(3)
-    expect(await footprint('node1')).toBe(before)
-    message('data of another cluster', run)
-    const back = 'systemctl stop etcd; rm -rf /var/lib/etcd/member; mv /var/lib/etcd.kept /var/lib/etcd/member'
-    await hostOutput('node1', back)
-    await expectRepaired(site)
-    expect(await hostOutput('node1', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
-  },
-)
+test('up reports data of another cluster and does not touch it; the member starts again with its own data', async () => {
+  await hostOutput('node1', 'etcdctl put kept through-it-all')
+  await hostOutput('node1', 'systemctl stop etcd; mv /var/lib/etcd/member /var/lib/etcd.kept')
+  const archive = await hostOutput('node2', 'systemctl stop etcd; tar -C /var/lib/etcd -czf - member | base64')
+  await hostOutput('node1', 'base64 -d | tar -C /var/lib/etcd -xzpf - && systemctl start --no-block etcd', archive)
+  await hostOutput('node1', 'timeout 30 sh -c "until pidof etcd && etcdctl member list; do sleep 0.2; done"')
+  const before = await footprint('node1')
+  const run = await site.run('up')
+  expect(run.code, run.stdout).toBe(3)
+  expect(await footprint('node1')).toBe(before)
+  message('data of another cluster', run)
+  const back = 'systemctl stop etcd; rm -rf /var/lib/etcd/member; mv /var/lib/etcd.kept /var/lib/etcd/member'
+  await hostOutput('node1', back)
+  await expectRepaired(site)
+  expect(await hostOutput('node1', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
+})

@@ -15,15 +15,14 @@ import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
-
 /** The first tests form the cluster that the later ones use. */
 let site: Site
 afterAll(() => site.remove())
 
 describe('in a new cluster', () => {
-  test.each(
-    cases(
-      [['a clock that is a day behind', '1 day ago', 'node2'] as Clock],
+  test.each<Clock>(
+    cases<Clock>(
+      [['a clock that is a day behind', '1 day ago', 'node2']],
       [['a clock that is a day ahead', '1 day', 'node1']],
     ),
   )('%s: up warns, and issues certificates that are valid on all hosts', async (fault, shift, slow) => {

@@ -21,7 +21,6 @@ beforeAll(async () => {
   return () => Promise.all(others.map((host) => onHost(host, 'systemctl disable --now etcd')))
 })
 
-
 test.concurrent(
   'a member that starts while SSH is cut becomes healthy by itself, and the next up need not start it',
   { timeout: 300_000 },

@@ -23,34 +23,35 @@ const kinds = cases(
 let cluster: LoopbackCluster | undefined
 afterEach(() => cluster?.end())
 
-test.each(kinds)('etcd %s with TLS %s: members that are killed and started again lose no data',
-    async (version, mode) => {
-      cluster = await startLoopbackCluster(tarballOf(version), { mutualTls: mode !== 'off' })
-      const { endpoints, tls } = cluster
-      const recorder = await startRecorder({ endpoints, ...(tls ? { tls } : {}) })
-      if (mode === 'mutual with auth') {
-        // On a terminal etcd requires --no-password here. The client certificate with this name identifies the user.
-        await cluster.etcdctl(['user', 'add', 'root:unused'])
-        await cluster.etcdctl(['user', 'grant-role', 'root', 'root'])
-        await cluster.etcdctl(['auth', 'enable'])
-      }
-      await sleep(500)
-      // One of the killed members is the leader.
-      for (const { name, url } of endpoints) {
-        await cluster.kill(name)
-        await sleep(600)
-        cluster.start(name)
-        await untilAnswers(url, tls)
-        await sleep(300)
-      }
-      const report = await recorder.stop()
-      expectUnharmed(report)
-      expect(report.hash?.members).toEqual(['node1', 'node2', 'node3'])
-      // Each reader keeps its member while that is down, so its reads fail. An election also causes a gap.
-      expect(report.failedReads).toBeGreaterThan(0)
-      expect(report.longestGapMs).toBeGreaterThan(100)
-    },
-  )
+test.each(kinds)(
+  'etcd %s with TLS %s: members that are killed and started again lose no data',
+  async (version, mode) => {
+    cluster = await startLoopbackCluster(tarballOf(version), { mutualTls: mode !== 'off' })
+    const { endpoints, tls } = cluster
+    const recorder = await startRecorder({ endpoints, ...(tls ? { tls } : {}) })
+    if (mode === 'mutual with auth') {
+      // On a terminal etcd requires --no-password here. The client certificate with this name identifies the user.
+      await cluster.etcdctl(['user', 'add', 'root:unused'])
+      await cluster.etcdctl(['user', 'grant-role', 'root', 'root'])
+      await cluster.etcdctl(['auth', 'enable'])
+    }
+    await sleep(500)
+    // One of the killed members is the leader.
+    for (const { name, url } of endpoints) {
+      await cluster.kill(name)
+      await sleep(600)
+      cluster.start(name)
+      await untilAnswers(url, tls)
+      await sleep(300)
+    }
+    const report = await recorder.stop()
+    expectUnharmed(report)
+    expect(report.hash?.members).toEqual(['node1', 'node2', 'node3'])
+    // Each reader keeps its member while that is down, so its reads fail. An election also causes a gap.
+    expect(report.failedReads).toBeGreaterThan(0)
+    expect(report.longestGapMs).toBeGreaterThan(100)
+  },
+)
 
 test('the recorder detects the loss if two of three members start again without their data', async () => {
   cluster = await startLoopbackCluster(tarballOf('3.6.16'))

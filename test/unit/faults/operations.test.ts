@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { program } from '../../../src/cli/program.ts'
-import { callable, wholeName } from '../../../src/cli/unknown-command.ts'
+import { callable } from '../../../src/cli/unknown-command.ts'
+import { wholeName } from '../../../src/session/command-options.ts'
 import { exempt } from '../../faults/exempt.ts'
 import { nameOf } from '../../faults/operation.ts'
 import { operations } from '../../faults/operations.ts'
