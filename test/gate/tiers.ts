@@ -29,7 +29,7 @@ const ofSystemd = [
   'cluster/settings',
   'cluster/down',
   'certificates/rotate-certs',
-  'distributions/static-releases',
+  'distributions/static-releases.release',
 ]
 
 /**
