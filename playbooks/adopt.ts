@@ -1,6 +1,6 @@
 import {
   accounts,
-  backups,
+  backupTimers,
   binaries,
   certificates,
   convertMembers,
@@ -23,7 +23,7 @@ export default definePlaybook({
       etcdctl,
       convertMembers,
       rememberFormed,
-      backups,
+      backupTimers,
     ]),
   ],
 })

@@ -1,7 +1,7 @@
 import {
   accounts,
   addressStages,
-  backups,
+  backupTimers,
   binaries,
   certificates,
   configuration,
@@ -10,7 +10,7 @@ import {
   directories,
   etcdctl,
   restartAtNewPeerUrl,
-  discardBackups,
+  discardRollbackFiles,
   start,
   updatePeerUrls,
   redirectOldAddresses,
@@ -21,7 +21,7 @@ import {
 } from 'etcd-deploy'
 
 /** The new host of a member may only have its data. */
-const files = [accounts, directories, binaries, discardBackups, certificates]
+const files = [accounts, directories, binaries, discardRollbackFiles, certificates]
 
 const first: AddressStage = {
   name: 'certificates contain the old and the new addresses',
@@ -32,7 +32,7 @@ const first: AddressStage = {
 const last: AddressStage = {
   name: 'certificates and settings contain only the new addresses',
   target: 'nothing names the old',
-  steps: [discardBackups, certificates, etcdctl, configuration, rememberFormed, backups],
+  steps: [discardRollbackFiles, certificates, etcdctl, configuration, rememberFormed, backupTimers],
 }
 
 /** Changes the addresses of members, one at a time, while the others serve. */

@@ -1,7 +1,7 @@
 import {
   accounts,
   addMember,
-  backups,
+  backupTimers,
   binaries,
   certificates,
   configuration,
@@ -9,7 +9,7 @@ import {
   directories,
   etcdctl,
   joinStages,
-  discardBackups,
+  discardRollbackFiles,
   promote,
   rememberFormed,
   afterRemoval,
@@ -22,14 +22,14 @@ const joining = joinStages([
   {
     name: 'the host of the new member is ready',
     brings: 'files',
-    steps: [accounts, directories, archiveFormerData, binaries, discardBackups, certificates, configuration],
+    steps: [accounts, directories, archiveFormerData, binaries, discardRollbackFiles, certificates, configuration],
   },
   { name: 'the new member has joined the cluster', brings: 'a member', steps: [addMember, startNewMember] },
   { name: 'the new member has caught up and votes', brings: 'a voter', steps: [promote] },
   {
     name: 'the settings of all members contain the new member',
     brings: 'its name to all',
-    steps: [rememberFormed, etcdctl, configuration, backups],
+    steps: [rememberFormed, etcdctl, configuration, backupTimers],
   },
 ])
 

@@ -1,5 +1,5 @@
 import {
-  backups,
+  backupTimers,
   certificates,
   configuration,
   definePlaybook,
@@ -26,7 +26,7 @@ export default definePlaybook({
     {
       name: 'the settings of the other members no longer contain it',
       brings: 'its name from all',
-      steps: [certificates, etcdctl, configuration, backups],
+      steps: [certificates, etcdctl, configuration, backupTimers],
     },
   ]),
 })

@@ -3,14 +3,14 @@ import {
   certificates,
   configuration,
   definePlaybook,
-  discardBackups,
+  discardRollbackFiles,
   rollingRestart,
   start,
   type CaStage,
 } from 'etcd-deploy'
 
-const roll = [discardBackups, certificates, start, rollingRestart]
-const leaves = [discardBackups, certificates, start]
+const roll = [discardRollbackFiles, certificates, start, rollingRestart]
+const leaves = [discardRollbackFiles, certificates, start]
 
 const trustBoth: CaStage = {
   name: 'members trust the old and the new CA',
@@ -35,7 +35,7 @@ export const rotateCa = definePlaybook({
 const newAtOnce: CaStage = {
   name: 'certificates of a new CA in place of the expired one',
   target: 'issue from the new',
-  steps: [discardBackups, certificates, configuration, start, rollingRestart],
+  steps: [discardRollbackFiles, certificates, configuration, start, rollingRestart],
   pause: 'give every client the new bundle of CAs and a certificate of the new CA',
 }
 

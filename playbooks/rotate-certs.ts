@@ -1,9 +1,9 @@
-import { certificates, definePlaybook, discardBackups, stage, start } from 'etcd-deploy'
+import { certificates, definePlaybook, discardRollbackFiles, stage, start } from 'etcd-deploy'
 
 /**
  * Replaces certificates without a restart, as etcd reads them at each handshake. `start` waits for members that failed with expired ones.
  */
 export default definePlaybook({
   name: 'rotate-certs',
-  stages: [stage('members have new certificates', [discardBackups, certificates, start])],
+  stages: [stage('members have new certificates', [discardRollbackFiles, certificates, start])],
 })

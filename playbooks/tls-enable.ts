@@ -1,18 +1,18 @@
 import {
   accounts,
-  backups,
+  backupTimers,
   certificates,
   definePlaybook,
   directories,
   etcdctl,
   restartAtNewPeerUrl,
-  discardBackups,
+  discardRollbackFiles,
   rollingRestart,
   start,
   tlsStages,
 } from 'etcd-deploy'
 
-const files = [accounts, directories, discardBackups, certificates]
+const files = [accounts, directories, discardRollbackFiles, certificates]
 
 /** Changes from http to https without downtime. Meanwhile, clients can use both, and the peer URLs change one member at a time. */
 export default definePlaybook({
@@ -32,7 +32,7 @@ export default definePlaybook({
     {
       name: 'members accept only TLS',
       target: 'TLS alone',
-      steps: [...files, etcdctl, start, rollingRestart, backups],
+      steps: [...files, etcdctl, start, rollingRestart, backupTimers],
     },
   ]),
 })

@@ -9,7 +9,7 @@ import {
   enableDowngrade,
   etcdctl,
   stageBinaries,
-  discardBackups,
+  discardRollbackFiles,
   snapshotOften,
   snapshotStage,
   stage,
@@ -25,13 +25,13 @@ import {
  * index.
  */
 export default function upgrade({ past, downgrade }: { past?: bigint; downgrade?: 'begun' | 'cancelled' }): Playbook {
-  const prepare = [discardBackups, start, stageBinaries]
+  const prepare = [discardRollbackFiles, start, stageBinaries]
   const before = [
     ...(past === undefined ? [] : [snapshotStage(past, [...prepare, snapshotOften(past), writeEntries(past)])]),
     ...(downgrade === 'begun' ? [downgradeStage([...prepare, enableDowngrade, awaitStorageVersion])] : []),
   ]
   const steps = [
-    discardBackups,
+    discardRollbackFiles,
     certificates,
     stageBinaries,
     upgradeStopped,

@@ -40,6 +40,10 @@ export {
   updatePeerUrls as tellMoved,
 } from '../features/addresses/update-peer-urls.ts'
 export {
+  /** @deprecated `backupTimers` */
+  backupTimers as backups,
+} from '../features/backups/job/steps.ts'
+export {
   /** @deprecated `startNewMember` */
   startNewMember as startJoiner,
 } from '../features/members/add-steps.ts'
@@ -66,8 +70,10 @@ export {
   warningOn as warned,
 } from '../engine/problem.ts'
 export {
-  /** @deprecated `discardBackups` */
-  discardBackups as previousFiles,
+  /** @deprecated `discardRollbackFiles` */
+  discardRollbackFiles as previousFiles,
+  /** @deprecated `discardRollbackFiles` */
+  discardRollbackFiles as discardBackups,
 } from '../steps/discard-backups.ts'
 export {
   /** @deprecated `archiveData` */

@@ -4,28 +4,20 @@ import { memberEnv } from '../etcd/member-env.ts'
 import { etcdctlWrapper } from '../etcd/etcdctl-wrapper.ts'
 import { unitText } from '../etcd/unit.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster, Node, NodeName } from '../inventory/model.ts'
+import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import type { PkiStore } from '../pki/store.ts'
 import type { BroughtBinaries } from './fetch-binaries.ts'
-import {
-  backupJob,
-  backupService,
-  backupSettings,
-  backupTimer,
-  restoreTest,
-  testService,
-  testTimer,
-} from '../features/backups/job/texts.ts'
 import type { Secret } from '../base/secret.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'
-import { bytesContent, textFile, type FileWant } from './file.ts'
+import { textFile, type FileWant } from './file.ts'
 import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import type { DesiredMember } from './state.ts'
 import { pushedVersion } from '../observe/pushed-version.ts'
 import type { Formation } from './formation.ts'
+import { desiredFeatureFiles } from './feature-files.ts'
 
 export interface WorkOut {
   cluster: Cluster
@@ -37,7 +29,7 @@ export interface WorkOut {
   due: readonly Pick<NamedRequest, 'kind' | 'name'>[]
   /** Undefined in `plan` if the binaries are not downloaded yet. */
   brought: BroughtBinaries | undefined
-  /** The files of `backup.secrets`, by their names. */
+  /** The secrets among the files of features, by their paths. */
   secrets?: ReadonlyMap<string, Secret>
 }
 
@@ -76,6 +68,7 @@ function memberWanted(
   const local = dialed === undefined || cluster.tls.mode === 'off' ? node : { ...node, dialed }
   const readable = { mode: 0o640, owner: 'root', group: cluster.service.group }
   const now = env(formation.kind === 'formed' ? 'existing' : 'new')
+  const featureFiles = desiredFeatureFiles(cluster, local, secrets)
   return {
     node,
     binaries: brought === undefined ? missingBinaries(cluster, host) : (brought.get(architecture) ?? []),
@@ -84,38 +77,10 @@ function memberWanted(
     env: textFile(at.env, now.text, readable),
     envOnceFormed: textFile(at.env, env('existing').text, readable),
     unit: textFile(at.unit, unit, { mode: 0o644, owner: 'root', group: 'root' }),
-    backup: backupFiles(cluster, local, secrets),
+    featureFiles,
+    backup: featureFiles['backups'] ?? [],
     environment: now.environment,
   }
-}
-
-/** `plan` does not print the text of a script: it is long, and depends only on the version of etcd-deploy. */
-function scriptFile(path: string, text: string): FileWant {
-  return { ...textFile(path, text, { mode: 0o700, owner: 'root', group: 'root' }), shows: 'binary' }
-}
-
-function backupFiles(cluster: HostCluster, node: Node, secrets: ReadonlyMap<string, Secret>): FileWant[] {
-  if (cluster.backup === undefined) return []
-  const at = layoutOf(cluster)
-  const root = { owner: 'root', group: 'root' }
-  return [
-    scriptFile(at.backupJob, backupJob(cluster)),
-    textFile(at.backupSettings, backupSettings(cluster, node), { mode: 0o600, ...root }),
-    ...[...secrets].map(([name, secret]): FileWant => {
-      // Secrets are read without the newline at their end, but OpenSSH accepts no key without it.
-      const content = bytesContent(Buffer.from(`${secret.reveal()}\n`))
-      return { path: `${at.backupSecrets}/${name}`, mode: 0o600, ...root, shows: 'secret', content }
-    }),
-    textFile(at.backupService, backupService(cluster), { mode: 0o644, ...root }),
-    textFile(at.backupTimer, backupTimer(cluster, node), { mode: 0o644, ...root }),
-    ...(cluster.backup.testS === undefined
-      ? []
-      : [
-          scriptFile(at.backupTest, restoreTest(cluster)),
-          textFile(at.testService, testService(cluster), { mode: 0o644, ...root }),
-          textFile(at.testTimer, testTimer(cluster, node), { mode: 0o644, ...root }),
-        ]),
-  ]
 }
 
 /** Placeholders for `plan`, if the host needs binaries that are not downloaded yet. */

@@ -26,7 +26,7 @@ export interface DesiredState {
   restores?: SnapshotWanted | undefined
   /** The binaries stay on the hosts when the cluster is removed. */
   keepsBinaries?: boolean
-  /** The same for `backup.secrets`, of which the hosts may have the last copy. */
+  /** The same for the secrets among the files of features, of which the hosts may have the last copy. */
   keepsSecrets?: boolean
   members: ReadonlyMap<NodeName, DesiredMember>
   /** Hosts selected by `--on`. The engine drops changes of all others, so a step that chooses one host must choose one of these. */
@@ -58,7 +58,9 @@ export interface DesiredMember {
   /** The env file with initial-cluster-state=existing, for a cluster that has been formed. */
   envOnceFormed: FileWant
   unit: FileWant
-  /** The files of the job that saves backups, if the inventory has `backup`. */
+  /** The files of each feature, by the name of the step that installs them. */
+  featureFiles: Readonly<Record<string, FileWant[]>>
+  /** @deprecated Use `featureFiles.backups`. Playbooks for earlier releases read this name. */
   backup: FileWant[]
   /** The environment that the process must have, without initial-*, which etcd ignores once it has data. */
   environment: Readonly<Record<string, string>>

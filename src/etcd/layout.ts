@@ -26,19 +26,6 @@ export interface Layout {
   unit: string
   /** The usual path of the script `etcdctl` for people. Some hosts need another one: see `wrapperFolders`. */
   wrapper: string
-  /** The job that saves backups, its settings and the secrets of `copyWith`. */
-  backupDir: string
-  backupJob: string
-  backupSettings: string
-  backupSecrets: string
-  /** The home directory of `copyWith`. */
-  backupCache: string
-  backupService: string
-  backupTimer: string
-  /** The job that tests whether a backup can be restored. */
-  backupTest: string
-  testService: string
-  testTimer: string
   /** Records about the cluster and unfinished operations, which must survive the loss of the data directory. */
   stateDir: string
   formed: string
@@ -59,24 +46,6 @@ export interface Layout {
 /** `member` in `paths.wal`: etcd creates it as `member.tmp` and renames it, which is impossible for a mount point. */
 export function walDirOf({ paths: { wal } }: HostCluster): string | undefined {
   return wal === undefined ? undefined : `${wal}/member`
-}
-
-/** The files of the jobs that save and test backups, without the secrets. */
-export function backupFilesOf(at: Layout): string[] {
-  return [
-    at.backupTimer,
-    at.backupService,
-    at.backupJob,
-    at.backupSettings,
-    at.backupTest,
-    at.testService,
-    at.testTimer,
-  ]
-}
-
-/** The link with which systemd starts a timer at boot. */
-export function enabledBy(timer: string): string {
-  return timer.replace(/[^/]+$/, 'timers.target.wants/$&')
 }
 
 export const wrapperFolders = {
@@ -113,8 +82,6 @@ export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
   // A separate directory beside `config`, so that the admin group cannot list the member's keys.
   const admin = `${config}-admin`
   const state = `/var/lib/etcd-deploy/${service}`
-  // Beside `config` too, because it may hold secrets of other programs.
-  const backup = `${config}-backup`
   return {
     etcd: `${bin}/etcd`,
     etcdctl: `${bin}/etcdctl`,
@@ -136,16 +103,6 @@ export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
     adminCert: `${admin}/admin.crt`,
     adminKey: `${admin}/admin.key`,
     unit: `/etc/systemd/system/${service}.service`,
-    backupDir: backup,
-    backupJob: `${backup}/job.sh`,
-    backupSettings: `${backup}/settings`,
-    backupSecrets: `${backup}/secrets`,
-    backupCache: `/var/cache/${service}-backup`,
-    backupService: `/etc/systemd/system/${service}-backup.service`,
-    backupTimer: `/etc/systemd/system/${service}-backup.timer`,
-    backupTest: `${backup}/test.sh`,
-    testService: `/etc/systemd/system/${service}-backup-test.service`,
-    testTimer: `/etc/systemd/system/${service}-backup-test.timer`,
     wrapper: wrapperPath(cluster, 'etcdctl', cluster.paths.wrapper ?? wrapperFolders.usual),
     stateDir: state,
     formed: `${state}/formed.json`,

@@ -5,6 +5,7 @@ import type { Emit } from '../engine/events.ts'
 import type { OperationRecord } from '../engine/operation.ts'
 import type { Cluster, NodeName, RevealSecret } from '../inventory/model.ts'
 import type { Move } from '../inventory/move.ts'
+import type { FeatureFiles } from '../etcd/feature-files.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {
@@ -33,7 +34,7 @@ export interface ClusterChange {
   /** Bootstraps the cluster with this data. */
   restores?: SnapshotWanted
   /** The inputs that the steps use, so that no other one can stop the run. By default all, and none if the run writes no files. */
-  uses?: { binaries: boolean; backupSecrets: boolean }
+  uses?: { binaries: boolean; secretsOf: readonly FeatureFiles[] }
   /** Names of the unfinished operations that this run resumes or suspends; any other one refuses the run. */
   operation?: string | readonly string[]
 }
@@ -46,7 +47,7 @@ export interface ProviderOptions extends ClusterChange {
   may: NonNullable<ClusterChange['may']>
   /** `--on`: only these nodes are changed. The others count for the quorum, and their problems refuse nothing. */
   on?: ReadonlySet<NodeName> | undefined
-  /** Reads the files of `backup.secrets`. */
+  /** Reads the secrets among the files of features. */
   reveal?: RevealSecret | undefined
   /** The operation record beside the inventory. */
   recorded?: OperationRecord | undefined

@@ -8,7 +8,7 @@ import { contextOf, type Session } from './session.ts'
 
 interface Ending {
   moreProblems?: ((seen: ObservedState) => Problem[]) | undefined
-  /** A restore ends the members, and still needs their binaries and the secrets for backups. */
+  /** A restore ends the members, and still needs their binaries and the secrets of features. */
   isRestoring?: boolean
 }
 

@@ -29,6 +29,7 @@ import { membersWanted } from '../desired/build-members.ts'
 import { upgradeProbe } from '../observe/probe/upgrade.ts'
 import { expiredCaProblems, validityProblems } from '../preflight/certificate-validity.ts'
 import type { StoredState } from '../state/state.ts'
+import { readSecrets } from './step-inputs.ts'
 
 /** Provides one etcd cluster to the engine: its probes, its desired state and its checks. */
 export class EtcdProvider implements Provider<DesiredState, ObservedState, StageTarget> {
@@ -134,7 +135,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       return undefined
     const mayWrite = purpose === 'apply' && this.#options.may !== 'restart'
     // Gets the binaries first, so that no CA is created if they are missing.
-    const binaries = this.#uses('binaries') ? await this.#getBinaries(seen, mayWrite) : undefined
+    const binaries = this.#usesBinaries() ? await this.#getBinaries(seen, mayWrite) : undefined
     const ready = mayWrite ? await this.#pki.write(store, seen, formation, cluster) : store
     this.#ready = ready
     if (binaries === 'not-at-hand' && purpose === 'glance') return undefined
@@ -156,7 +157,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
         store: ready,
         due: mayWrite ? [] : due,
         brought: binaries === 'not-at-hand' ? undefined : binaries,
-        secrets: await this.#backupSecrets(),
+        secrets: await this.#secrets(),
       }),
     }
   }
@@ -179,16 +180,15 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return withTlsStage(this.#cluster, isTlsTarget(target) ? target : 'both for clients')
   }
 
-  #uses(input: 'binaries' | 'backupSecrets'): boolean {
-    return this.#options.uses?.[input] ?? this.#options.may !== 'restart'
+  #usesBinaries(): boolean {
+    return this.#options.uses?.binaries ?? this.#options.may !== 'restart'
   }
 
-  async #backupSecrets(): Promise<ReadonlyMap<string, Secret>> {
-    const { reveal } = this.#options
-    const sources = Object.entries(this.#cluster.backup?.secrets ?? {})
+  async #secrets(): Promise<ReadonlyMap<string, Secret>> {
+    const { reveal, uses, may } = this.#options
     // `status` reads no secrets, and only compares the other files.
-    if (reveal === undefined || !this.#uses('backupSecrets')) return new Map()
-    return new Map(await Promise.all(sources.map(async ([name, source]) => [name, await reveal(source)] as const)))
+    if (reveal === undefined || (uses === undefined && may === 'restart')) return new Map()
+    return readSecrets({ cluster: this.#cluster, reveal }, uses?.secretsOf)
   }
 
   async #getBinaries(seen: ObservedState, download: boolean): Promise<BroughtBinaries | 'not-at-hand'> {

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 
 import type { RecordedOperation } from './operation/recorded.ts'
+import { useFeatureFiles, type FeatureFiles } from '../etcd/feature-files.ts'
 
 /** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
 export interface Feature {
@@ -8,6 +9,8 @@ export interface Feature {
   commands: readonly ((root: Command, end: (code: number) => void) => void)[]
   /** The operations that the commands record, by the name in their records. */
   operations?: Readonly<Record<string, OperationKind>>
+  /** The files that the hosts of members get. */
+  files?: FeatureFiles
 }
 
 export interface OperationKind {
@@ -20,6 +23,7 @@ let used: readonly Feature[] | undefined
 /** Hands the features to the session, before any command runs. */
 export function useFeatures(all: readonly Feature[]): void {
   used = all
+  useFeatureFiles(all.flatMap(({ files }) => files ?? []))
 }
 
 export function features(): readonly Feature[] {

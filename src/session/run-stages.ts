@@ -1,5 +1,5 @@
 import { askBeforeDowntime } from './ask-before-downtime.ts'
-import { hasBackupSecrets, inputsOf, withOptionalBackups } from './step-inputs.ts'
+import { inputsOf, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
 import { askBeforeOlderFiles } from './ask-before-older-files.ts'
 import type { Intent } from '../engine/intent.ts'
 import { converge } from '../engine/run.ts'
@@ -17,21 +17,20 @@ import { membersToRecord } from '../desired/recorded-members.ts'
 export interface Running extends ClusterChange, Pick<RunContext, 'atPause'> {
   intent?: Intent
   pauses?: 'next' | 'all' | undefined
-  /** With `optional`, a missing secret or a failing timer is only a warning. It is the default in an operation, which must come to its end. */
-  backups?: 'optional'
 }
 
 export async function runStages(
   session: Session,
   listed: readonly EtcdStage[],
   options: ChangeOptions,
-  { intent, pauses, atPause, backups, ...change }: Running = {},
+  { intent, pauses, atPause, ...change }: Running = {},
 ): Promise<Outcome<ObservedState>> {
   const operation = intent && [intent.operation, intent.operation.suspended].flatMap((each) => each?.name ?? [])
-  const isOptional = backups === 'optional' || intent !== undefined
-  const stages = isOptional ? withOptionalBackups(listed) : listed
-  const { binaries, backupSecrets } = inputsOf(listed)
-  const uses = { binaries, backupSecrets: backupSecrets && (await hasBackupSecrets(session, isOptional)) }
+  // An operation must come to its end, so a missing secret or a failing step of a side feature is only a warning.
+  const areOptional = intent !== undefined
+  const stages = areOptional ? withOptionalFiles(listed) : listed
+  const { binaries, secretsOf } = inputsOf(listed)
+  const uses = { binaries, secretsOf: await withReadableSecrets(session, secretsOf, { areOptional }) }
   const provider = await openProvider(session, { ...(operation && { operation }), uses, ...change })
   const context = { ...contextOf(session, options), intent, pauses, atPause }
   askBeforeOlderFiles(provider, stages, session)

@@ -5,53 +5,72 @@ import { isHealthy } from '../observe/members.ts'
 import { reachedHosts } from '../observe/state.ts'
 import type { ClusterChange } from './cluster-change.ts'
 import type { Session } from './session.ts'
+import type { Secret } from '../base/secret.ts'
+import { featureFiles, type FeatureFiles } from '../etcd/feature-files.ts'
+import type { Cluster, RevealSecret } from '../inventory/model.ts'
 
 export type Inputs = NonNullable<ClusterChange['uses']>
 
-export const noInputs: Inputs = { binaries: false, backupSecrets: false }
+export const noInputs: Inputs = { binaries: false, secretsOf: [] }
 
 /** Returns the inputs of the controller that these stages use. */
 export function inputsOf(stages: readonly Pick<EtcdStage, 'steps'>[]): Inputs {
   const names = new Set(stages.flatMap(({ steps }) => steps.map(({ name }) => name)))
-  return { binaries: names.has('binaries') || names.has('next binaries'), backupSecrets: names.has(backupsStep) }
-}
-
-/** Throws if a file of `backup.secrets` cannot be read. */
-export async function readBackupSecrets({ cluster, reveal }: Pick<Session, 'cluster' | 'reveal'>): Promise<void> {
-  for (const source of Object.values(cluster.backup?.secrets ?? {})) await reveal(source)
-}
-
-/**
- * Returns false, after a warning, if the run must continue without `backup.secrets`, as a missing secret must not keep members down. The
- * hosts keep the secrets that they have.
- */
-export async function hasBackupSecrets(session: Session, areOptional: boolean): Promise<boolean> {
-  try {
-    await readBackupSecrets(session)
-    return true
-  } catch (error) {
-    if (!(error instanceof DeployError) || session.signal.aborted) throw error
-    if (!areOptional && !(await hasMemberDown(session))) throw error
-    session.emit({
-      type: 'warning',
-      message: `backup.secrets are neither checked nor installed, so copies of backups may fail: ${error.message}`,
-      next: [...error.next, 'then install them: etcd-deploy up'],
-    })
-    return false
+  return {
+    binaries: names.has('binaries') || names.has('next binaries'),
+    secretsOf: featureFiles().filter(({ step }) => names.has(step)),
   }
 }
 
-/** Moves the timers for backups behind all stages, where their failure is a warning. */
-export function withOptionalBackups(stages: readonly EtcdStage[]): EtcdStage[] {
+/** Returns the secrets among these files, by their paths on the hosts. Throws if one cannot be read. */
+export async function readSecrets(
+  { cluster, reveal }: { cluster: Cluster; reveal: RevealSecret },
+  of: readonly FeatureFiles[] = featureFiles(),
+): Promise<ReadonlyMap<string, Secret>> {
+  const secrets = new Map<string, Secret>()
+  for (const file of of.flatMap((files) => files.list(cluster)))
+    if (file.kind === 'secret') secrets.set(file.path, await reveal(file.source))
+  return secrets
+}
+
+/**
+ * Leaves out the features whose secrets cannot be read, with a warning, if they are optional or a member is down: a missing secret must not
+ * keep members down. The hosts keep the secrets that they have.
+ */
+export async function withReadableSecrets(
+  session: Session,
+  of: readonly FeatureFiles[],
+  { areOptional }: { areOptional: boolean },
+): Promise<FeatureFiles[]> {
+  const readable: FeatureFiles[] = []
+  for (const files of of) {
+    try {
+      await readSecrets(session, [files])
+      readable.push(files)
+    } catch (error) {
+      if (!(error instanceof DeployError) || session.signal.aborted) throw error
+      if (!areOptional && !(await hasMemberDown(session))) throw error
+      session.emit({
+        type: 'warning',
+        message: `${files.withoutSecrets}: ${error.message}`,
+        next: [...error.next, 'then install them: etcd-deploy up'],
+      })
+    }
+  }
+  return readable
+}
+
+/** Moves the steps that install the files of features behind all stages, where their failure is a warning. */
+export function withOptionalFiles(stages: readonly EtcdStage[]): EtcdStage[] {
   return stages.map((stage) => {
-    const steps = stage.steps.filter(({ name }) => name === backupsStep)
-    if (steps.length === 0) return stage
-    const optional = { steps, what: 'the timers for backups', next: 'fix the cause, then run: etcd-deploy up' }
+    const installed = featureFiles().filter(({ step }) => stage.steps.some(({ name }) => name === step))
+    if (installed.length === 0) return stage
+    const steps = stage.steps.filter(({ name }) => installed.some(({ step }) => step === name))
+    const what = installed.map((files) => files.what).join(' and ')
+    const optional = { steps, what, next: 'fix the cause, then run: etcd-deploy up' }
     return { ...stage, steps: stage.steps.filter((step) => !steps.includes(step)), optional }
   })
 }
-
-const backupsStep = 'backups'
 
 async function hasMemberDown(session: Session): Promise<boolean> {
   const hosts = reachedHosts(await seeHosts(session)).map(([, on]) => on)

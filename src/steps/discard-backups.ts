@@ -8,10 +8,10 @@ import { changeEach, without } from './host-change.ts'
 import type { EtcdStep } from '../desired/state.ts'
 
 /**
- * If the controller is killed during a restart, the host keeps the backups of the replaced files. Once the member is healthy with the
- * current files, the next restart must not roll back to those old backups.
+ * If the controller is killed during a restart, the host keeps the replaced files for a rollback. Once the member is healthy with the
+ * current files, the next restart must not roll back to those old ones.
  */
-export const discardBackups: EtcdStep = {
+export const discardRollbackFiles: EtcdStep = {
   name: 'previous files',
   next: ({ cluster }, seen) =>
     changeEach(seen, (on) => {

@@ -172,7 +172,7 @@ function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found
       await refuseEarlyFor(members, moves)
       return []
     },
-    needs: { leadsTo: moving(members.cluster, moves, 'nothing names the old'), backupSecrets: isNew && !isRepair },
+    needs: { leadsTo: moving(members.cluster, moves, 'nothing names the old'), secrets: isNew && !isRepair },
     ask: async () => {
       if (!isNew) return undefined
       if (recovers) return { copy: await confirmRecovery(session, moves) }

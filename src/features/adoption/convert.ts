@@ -108,7 +108,7 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       ...(await checkHealth(session, seen, own !== undefined)),
     ],
     // The run itself gets the binaries, as it can fall back to those of the hosts.
-    needs: { backupSecrets: own === undefined },
+    needs: { secrets: own === undefined },
     ask: async () => {
       if (pairs.length > 0) await askForConsent(session, differences, options, finish)
       if (own !== undefined) return

@@ -96,7 +96,7 @@ function planOf(
       if (own === undefined && refused.length === 0) await refuseLater(session, later, { seen, suspended })
       return refused
     },
-    needs: { leadsTo: { ...cluster, nodes }, backupSecrets: own === undefined && progress === 'absent' },
+    needs: { leadsTo: { ...cluster, nodes }, secrets: own === undefined && progress === 'absent' },
     run: async (_, about) => {
       if (progress === 'joining') emit({ type: 'note', message: `etcd has already added ${name}: resuming` })
       if (progress === 'absent' && !joinsAsLearner(cluster))

@@ -1,8 +1,8 @@
-import { layoutOf } from '../../etcd/layout.ts'
 import { reachedHosts } from '../../observe/state.ts'
 import type { BackupJson } from '../backups/stored/read-backups.ts'
 import type { BackupAge, BackupsStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'
+import { jobLayoutOf } from '../backups/job/layout.ts'
 
 /** Returns the newest backup, the newest that was copied and the newest that was restored in a test, and whether they are too old. */
 export function backupsStatus(reading: StatusReading, clusterId: string | undefined): BackupsStatus | null {
@@ -14,9 +14,9 @@ export function backupsStatus(reading: StatusReading, clusterId: string | undefi
   const own = ofCluster.filter(({ suspect, isFutureDated }) => suspect === null && !isFutureDated)
   const { everyS, testS } = backup
   const secondsSince = (time: string): number => Math.max(0, Math.round((now.getTime() - Date.parse(time)) / 1000))
-  const { backupTimer, backupSettings } = layoutOf(cluster)
+  const { timer, settings } = jobLayoutOf(cluster)
   /** The timers need time for the first backup. Without timers, `status` reports their installation as drift. */
-  const isDue = (ageS: number | undefined, intervalS: number, installed = backupTimer): boolean =>
+  const isDue = (ageS: number | undefined, intervalS: number, installed = timer): boolean =>
     Math.min(ageS ?? Infinity, installedForS(reading, installed) ?? 0) > 2 * intervalS
   const newest = latest(own, ({ time }) => time)
   const copied = latest(own, (each) => (each.copied === null ? null : each.time))
@@ -30,7 +30,7 @@ export function backupsStatus(reading: StatusReading, clusterId: string | undefi
     testSeconds: testS ?? null,
     backupDue: isDue(ages.newest?.ageSeconds, everyS),
     // The settings contain the command, and may be newer than the timer.
-    copyDue: backup.copyWith !== undefined && isDue(ages.copied?.ageSeconds, everyS, backupSettings),
+    copyDue: backup.copyWith !== undefined && isDue(ages.copied?.ageSeconds, everyS, settings),
     testDue: testS !== undefined && isDue(ages.tested?.ageSeconds, testS),
   }
 }

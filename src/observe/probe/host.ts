@@ -1,7 +1,7 @@
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import type { Probe } from '../../engine/playbook.ts'
-import { backupFilesOf, enabledBy, layoutOf, possibleWrappers } from '../../etcd/layout.ts'
+import { layoutOf, possibleWrappers } from '../../etcd/layout.ts'
 import { listenersOf } from '../../etcd/listeners.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import { databaseFile, reclaimedMark } from '../stored-database.ts'
@@ -10,6 +10,7 @@ import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
 import type { HostSeen, ReachedHost } from '../state.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { featureFiles, pathsOf, type FeatureFile } from '../../etcd/feature-files.ts'
 
 /** Files whose text is read; of the others, only the SHA-256. */
 function textFiles(cluster: Cluster): string[] {
@@ -21,7 +22,7 @@ function textFiles(cluster: Cluster): string[] {
     at.formed,
     at.operation,
     at.adopted,
-    ...backupFilesOf(at),
+    ...featurePaths(cluster, 'text', 'script'),
     at.binarySums,
     at.clientCa,
     at.peerCa,
@@ -33,10 +34,9 @@ function textFiles(cluster: Cluster): string[] {
 
 function hashedFiles(cluster: Cluster): string[] {
   const at = layoutOf(cluster)
-  const secrets = Object.keys(cluster.backup?.secrets ?? {}).map((name) => `${at.backupSecrets}/${name}`)
   return [
     ...textFiles(cluster),
-    ...secrets,
+    ...featurePaths(cluster, 'secret'),
     at.serverKey,
     at.peerKey,
     at.clientCrl,
@@ -44,6 +44,10 @@ function hashedFiles(cluster: Cluster): string[] {
     at.adminCa,
     at.adminKey,
   ]
+}
+
+function featurePaths(cluster: Cluster, ...kinds: FeatureFile['kind'][]): string[] {
+  return featureFiles().flatMap((files) => pathsOf(files.list(cluster), ...kinds))
 }
 
 /** Reads everything that the steps need to know about a host. Facts that cannot change during a run are copied from `before`. */
@@ -64,8 +68,7 @@ export function hostProbe(cluster: Cluster, node: Node, before?: HostSeen): Prob
   const existence = [
     at.wasReady,
     at.adopting,
-    enabledBy(at.backupTimer),
-    enabledBy(at.testTimer),
+    ...featurePaths(cluster, 'link'),
     at.etcd,
     at.etcdctl,
     at.etcdutl,

@@ -12,7 +12,7 @@ import type { PkiStore } from '../../pki/store.ts'
 import { refuseUnwritable } from '../../pki/writable.ts'
 import { confirmOlderFiles } from '../ask-before-older-files.ts'
 import type { Session } from '../session.ts'
-import { inputsOf, readBackupSecrets } from '../step-inputs.ts'
+import { inputsOf, readSecrets } from '../step-inputs.ts'
 import { knownOperation } from './registry.ts'
 
 /** The parts of the controller that an operation needs in any of its stages, or after them. */
@@ -23,8 +23,8 @@ export interface Needs {
   pki?: boolean
   /** The operation issues certificates for clients, and writes them to `pki/CLUSTER/clients`. */
   clientFiles?: boolean
-  /** Repairs leave this out: then a secret that cannot be read is only a warning. */
-  backupSecrets?: boolean
+  /** The operation installs the secrets of features. Repairs leave this out: then a secret that cannot be read is only a warning. */
+  secrets?: boolean
 }
 
 /** Refuses an operation, before its snapshot, record and edit, if a later part of it would fail on the controller. */
@@ -32,11 +32,11 @@ export async function checkController(
   session: Session,
   record: OperationRecord,
   seen: ObservedState,
-  { leadsTo, pki = false, clientFiles = false, backupSecrets = false }: Needs = {},
+  { leadsTo, pki = false, clientFiles = false, secrets = false }: Needs = {},
 ): Promise<void> {
   const { cluster } = session
   session.state.record.refuseUnwritable('its operation record')
-  if (backupSecrets) await readBackupSecrets(session)
+  if (secrets) await readSecrets(session)
   if (leadsTo === undefined && !pki && !clientFiles) return
   const store = await session.state.openPkiToSign()
   // The run refuses a missing pki/, or creates it before its first change.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { layoutOf } from '../../../src/etcd/layout.ts'
-import { discardBackups } from '../../../src/steps/discard-backups.ts'
+import { discardRollbackFiles } from '../../../src/steps/discard-backups.ts'
 import type { FileSeen, ReachedHost } from '../../../src/observe/state.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'
@@ -28,8 +28,8 @@ test('backups are removed once the member is healthy with the current files', ()
 
 test('removed backups need no further change', () => {
   const seen = { hosts: new Map([['node1', host(of, 'node1', { files, process: process(running) })]]) }
-  const [change] = discardBackups.next(want, seen)
-  expect(discardBackups.next(want, change?.predict(seen) ?? seen)).toEqual([])
+  const [change] = discardRollbackFiles.next(want, seen)
+  expect(discardRollbackFiles.next(want, change?.predict(seen) ?? seen)).toEqual([])
 })
 
 test.each<[string, ReachedHost]>([
@@ -52,7 +52,7 @@ test.each<[string, ReachedHost]>([
 })
 
 function changesOf(on: ReachedHost) {
-  return discardBackups.next(want, { hosts: new Map([['node1', on]]) })
+  return discardRollbackFiles.next(want, { hosts: new Map([['node1', on]]) })
 }
 
 function process(environment: Record<string, string>): NonNullable<ReachedHost['process']> {

@@ -1,28 +1,30 @@
 import { differing, putFiles, type FileWant } from '../../../desired/file.ts'
 import type { EtcdStep } from '../../../desired/state.ts'
-import { backupFilesOf, enabledBy, layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { reachedHosts, withHost, type FileSeen, type ReachedHost } from '../../../observe/state.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { hostChange, without, type HostChange } from '../../../steps/host-change.ts'
+import { pathsOf } from '../../../etcd/feature-files.ts'
+import { jobFiles } from './files.ts'
+import { enabledBy, jobLayoutOf } from './layout.ts'
 
 /** Installs the timers that save and test backups, and removes those that the inventory no longer has. */
-export const backups: EtcdStep = {
-  name: 'backups',
+export const backupTimers: EtcdStep = {
+  name: jobFiles.step,
   next: (want, seen) =>
     reachedHosts(seen).flatMap(([host, on]) => {
-      const wanted: FileWant[] = want.members.get(host)?.backup ?? []
+      const wanted = want.members.get(host)?.featureFiles[jobFiles.step] ?? []
       const gone = removal(want.cluster, on, wanted)
       if (gone !== undefined) return [hostChange(host, gone)]
       const disabled = wanted.filter(({ path }) => path.endsWith('.timer') && !on.files.has(enabledBy(path)))
       const wrong = [...new Set([...differing(on, wanted), ...disabled])]
       if (wrong.length === 0) return []
-      const at = layoutOf(want.cluster)
+      const at = jobLayoutOf(want.cluster)
       const change = putFiles(seen, host, 'install the timers for backups', wrong)
       const timers = wanted.flatMap(({ path }) => (path.endsWith('.timer') ? [path] : []))
       const { directory = '', secrets = {} } = want.cluster.backup ?? {}
       const units = timers.map(unitOf).join(' ')
-      const args = [units, Object.keys(secrets).join(' '), at.backupDir, directory, at.backupSecrets]
+      const args = [units, Object.keys(secrets).join(' '), at.dir, directory, at.secrets]
       return [
         {
           ...change,
@@ -57,16 +59,17 @@ function removal(
   wanted: readonly FileWant[],
   keepsSecrets = false,
 ): HostChange | undefined {
-  const at = layoutOf(cluster)
-  const secrets = Object.keys(cluster.backup?.secrets ?? {}).map((name) => `${at.backupSecrets}/${name}`)
-  const folders = keepsSecrets && secrets.length > 0 ? at.backupCache : `${at.backupDir} ${at.backupCache}`
+  const at = jobLayoutOf(cluster)
+  const all = jobFiles.list(cluster)
+  const secrets = pathsOf(all, 'secret')
+  const folders = keepsSecrets && secrets.length > 0 ? at.cache : `${at.dir} ${at.cache}`
   // After an interrupted restore, only the secrets are left.
-  const files = [...backupFilesOf(at), ...(wanted.length === 0 && !keepsSecrets ? secrets : [])]
+  const files = [...pathsOf(all, 'text', 'script'), ...(wanted.length === 0 && !keepsSecrets ? secrets : [])]
   const surplus = files.filter((path) => on.files.has(path) && !wanted.some((want) => want.path === path))
   if (surplus.length === 0) return undefined
   const timers = surplus.flatMap((path) => (path.endsWith('.timer') ? [unitOf(path)] : []))
   // The inventory may no longer have the directory.
-  const settings = on.files.get(at.backupSettings)?.text ?? ''
+  const settings = on.files.get(at.settings)?.text ?? ''
   const [, directory = cluster.backup?.directory ?? ''] = /^directory='(.*)'$/m.exec(settings) ?? []
   const metrics = wanted.length === 0 ? (/^metrics='(.*\.prom)'$/m.exec(settings)?.slice(1) ?? []) : []
   return {

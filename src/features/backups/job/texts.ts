@@ -5,6 +5,7 @@ import { shellFile } from '../../../base/shell-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { managedHeader } from '../../../etcd/unit.ts'
 import { outsideClientUrls, localClientUrl } from '../../../etcd/urls.ts'
+import { jobLayoutOf } from './layout.ts'
 
 /** The script of the job, the same on all hosts. */
 export function backupJob(cluster: Cluster): string {
@@ -55,7 +56,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     // The script does not need them, but with this line the step notices that one was removed.
     secrets: Object.keys(backup.secrets).join(' '),
   }
-  const command = (backup.copyWith ?? ['false']).map((word) => filledIn(word, at.backupSecrets)).join(' ')
+  const command = (backup.copyWith ?? ['false']).map((word) => filledIn(word, jobLayoutOf(cluster).secrets)).join(' ')
   return `${managedHeader(cluster)}\n${programSettings(cluster)}${assignments(values)}copy_with() { quietly ${command}; }\n`
 }
 
@@ -91,16 +92,17 @@ function filledIn(word: string, secrets: string): string {
 }
 
 export function backupService(cluster: HostCluster): string {
-  const at = layoutOf(cluster)
+  const at = jobLayoutOf(cluster)
+  const { stateDir } = layoutOf(cluster)
   const { everyS = 0, copyWith } = cluster.backup ?? {}
   const { data, wal } = cluster.paths
   // `copyWith` may write to any mounted directory. Naming that here would stop the backups whenever its server hangs.
   const protection =
     copyWith === undefined
       ? ['ProtectSystem=strict']
-      : ['ProtectSystem=full', ...[data, wal ?? [], at.stateDir].flat().map((path) => `ReadOnlyPaths=-${path}`)]
+      : ['ProtectSystem=full', ...[data, wal ?? [], stateDir].flat().map((path) => `ReadOnlyPaths=-${path}`)]
   return serviceText(cluster, 'backup', [
-    `ExecStart=/bin/sh ${at.backupJob} ${at.backupSettings}`,
+    `ExecStart=/bin/sh ${at.job} ${at.settings}`,
     '# A copy that hangs must not prevent the next backups.',
     `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS))}s`,
     ...protection,
@@ -110,9 +112,9 @@ export function backupService(cluster: HostCluster): string {
 }
 
 export function testService(cluster: Cluster): string {
-  const at = layoutOf(cluster)
+  const at = jobLayoutOf(cluster)
   return serviceText(cluster, 'test of a backup', [
-    `ExecStart=/bin/sh ${at.backupTest} ${at.backupSettings} ''`,
+    `ExecStart=/bin/sh ${at.test} ${at.settings} ''`,
     'TimeoutStartSec=86400s',
     '# The member needs the memory of the host more than this test.',
     'MemoryMax=50%',
@@ -139,7 +141,7 @@ UMask=0077
 # Programs of copyWith may need a home and a cache.
 CacheDirectory=${service.name}-backup
 CacheDirectoryMode=0700
-Environment=HOME=${layoutOf(cluster).backupCache}
+Environment=HOME=${jobLayoutOf(cluster).cache}
 
 NoNewPrivileges=yes
 # Root without most of its rights can still read the keys of the member and write backups.
@@ -173,7 +175,7 @@ export function testTimer(cluster: Cluster, node: Node): string {
 
 /**
  * The hosts take turns, so that they do not all read a member at once. The first run comes soon, because the time begins again with each boot and
- * each change of the settings. For the time until the next boot, see install-backup-timers.sh.
+ * each change of the settings. For the time until the next boot, see install-timers.sh.
  */
 function timerText(
   cluster: Cluster,

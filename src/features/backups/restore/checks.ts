@@ -16,9 +16,10 @@ import { memberFolders, without } from '../../../steps/host-change.ts'
 import { refuseUnwritable } from '../../../pki/writable.ts'
 import { clusterProblems } from '../../../session/cluster-problems.ts'
 import type { Session } from '../../../session/session.ts'
-import { hasBackupSecrets } from '../../../session/step-inputs.ts'
+import { withReadableSecrets } from '../../../session/step-inputs.ts'
 import { binariesForRestore } from './binaries.ts'
 import { checkSpace } from './space.ts'
+import { featureFiles } from '../../../etcd/feature-files.ts'
 
 /**
  * Finds everything that would keep the hosts of the session from forming a new cluster with this snapshot, also while they still have the
@@ -48,7 +49,7 @@ export async function checkRestore(
     ...(await thrownBy(async () => refuseUnwritable(store?.folder ?? cluster.pki.dir, 'the new cluster'))),
   ]
   // Only warns, while the user can still answer no and set the secret.
-  await hasBackupSecrets(session, true)
+  await withReadableSecrets(session, featureFiles(), { areOptional: true })
   return [...checkSnapshotFits(cluster, snapshot), ...(purpose === 'test' ? asWarnings(obstacles) : obstacles)]
 }
 

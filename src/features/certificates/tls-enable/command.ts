@@ -63,7 +63,7 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
       if (own === undefined) await refuseUndeliverableIfAny({ ...session, cluster }, options)
       return []
     },
-    needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, backupSecrets: own === undefined },
+    needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, secrets: own === undefined },
     ask: async () => {
       if (own === undefined) await confirmRestarts(session, options, 'to use TLS', seen)
     },

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { statusOf } from '../../../../src/features/status/evaluate.ts'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
 import type { BackupJson, ListedHost } from '../../../../src/features/backups/stored/backup-model.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
 import { statusText } from '../../../../src/features/status/text/status-text.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
 import { backupAt, diskWith } from '../backups/samples.ts'
+import { jobLayoutOf } from '../../../../src/features/backups/job/layout.ts'
 
 const plain = cluster({ backup: { every: '6h', test: '7d' } })
 const copying = cluster({ backup: { every: '6h', copyWith: ['cp', '{file}', '/mnt/{name}'] } })
@@ -29,8 +29,8 @@ function withBackups(
   const node1 = host(of, 'node1')
   const on = node1.kind === 'reached' ? node1 : undefined
   if (on === undefined) throw new Error('the sample host is reached')
-  const { backupTimer, backupSettings } = layoutOf(of)
-  const files = new Map([...on.files, [backupTimer, timer], [backupSettings, timer]])
+  const at = jobLayoutOf(of)
+  const files = new Map([...on.files, [at.timer, timer], [at.settings, timer]])
   const listed = { backups: [...backups], disk: diskWith(1000), failed: { backup: undefined, test: undefined } }
   const backupHosts = [{ host: 'node1', ...('notListed' in parts ? parts : { ...listed, ...parts }) }]
   return statusOf(reading({ node1: host(of, 'node1', { files }) }, { cluster: of, backups, backupHosts, now }))

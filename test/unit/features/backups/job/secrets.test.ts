@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../../src/etcd/layout.ts'
 import type { FileSeen } from '../../../../../src/observe/state.ts'
 import { removeBackupTimer } from '../../../../../src/features/backups/job/steps.ts'
 import { cluster, host } from '../../../observe/samples.ts'
+import { jobLayoutOf } from '../../../../../src/features/backups/job/layout.ts'
 
 const of = cluster({
   backup: { every: '6h', copyWith: ['cp', '{file}', '{secrets}/pw'], secrets: { pw: { env: 'PW' } } },
 })
-const at = layoutOf(of)
-const secret = `${at.backupSecrets}/pw`
+const at = jobLayoutOf(of)
+const secret = `${at.secrets}/pw`
 const file: FileSeen = { type: 'file', mode: 0o600, owner: 'root', group: 'root', size: 1, modifiedS: 0 }
 
 function removed(paths: string[], keepsSecrets: boolean): string[] {
@@ -22,11 +22,11 @@ function removed(paths: string[], keepsSecrets: boolean): string[] {
 }
 
 test('a restore removes the job, and keeps its secrets', () => {
-  expect(removed([at.backupJob, secret], true)).toEqual([at.backupCache, at.backupJob])
+  expect(removed([at.job, secret], true)).toEqual([at.cache, at.job])
   expect(removed([secret], true)).toEqual([])
 })
 
 test('down removes the secrets, also those that an interrupted restore has left', () => {
-  expect(removed([at.backupJob, secret], false)).toContain(at.backupDir)
-  expect(removed([secret], false)).toContain(at.backupDir)
+  expect(removed([at.job, secret], false)).toContain(at.dir)
+  expect(removed([secret], false)).toContain(at.dir)
 })

@@ -1,0 +1,31 @@
+import type { Secret } from '../base/secret.ts'
+import { featureFiles } from '../etcd/feature-files.ts'
+import type { HostCluster, Node } from '../inventory/model.ts'
+import { bytesContent, textFile, type FileWant } from './file.ts'
+
+/** Computes the files of all features for one host. A secret that the run has not read is left out, so the host keeps the one it has. */
+export function desiredFeatureFiles(
+  cluster: HostCluster,
+  node: Node,
+  secrets: ReadonlyMap<string, Secret>,
+): Record<string, FileWant[]> {
+  const entries = featureFiles().map((files) => {
+    const desired = files.list(cluster).flatMap((file): FileWant[] => {
+      if (file.kind === 'secret') return secretFile(file.path, secrets.get(file.path))
+      if (file.kind === 'link' || !file.isWanted) return []
+      const text = textFile(file.path, file.text(cluster, node), { mode: file.mode, ...root })
+      return [file.kind === 'script' ? { ...text, shows: 'binary' } : text]
+    })
+    return [files.step, desired] as const
+  })
+  return Object.fromEntries(entries)
+}
+
+const root = { owner: 'root', group: 'root' }
+
+function secretFile(path: string, secret: Secret | undefined): FileWant[] {
+  if (secret === undefined) return []
+  // Secrets are read without the newline at their end, but OpenSSH accepts no key without it.
+  const content = bytesContent(Buffer.from(`${secret.reveal()}\n`))
+  return [{ path, mode: 0o600, ...root, shows: 'secret', content }]
+}

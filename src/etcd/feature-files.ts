@@ -1,0 +1,53 @@
+import type { Cluster, HostCluster, Node, SecretSource } from '../inventory/model.ts'
+
+/** The files that a feature puts on the hosts of members. The probe of a host and its desired state both come from `list`. */
+export interface FeatureFiles {
+  /** The name of the step that installs them, and their key in `DesiredMember.featureFiles`. */
+  step: string
+  /** Names them in the warning if the step fails in an operation. */
+  what: string
+  /** The warning if a run continues although a secret cannot be read. */
+  withoutSecrets: string
+  /** Also lists the files that the inventory does not ask for, so that the step can find and remove them. */
+  list(cluster: Cluster): FeatureFile[]
+}
+
+/** All of them belong to root. */
+export type FeatureFile = TextFile | SecretFile | Link
+
+interface TextFile {
+  /** `plan` does not print the text of a script: it is long, and depends only on the version of etcd-deploy. */
+  kind: 'text' | 'script'
+  path: string
+  mode: number
+  isWanted: boolean
+  text(cluster: HostCluster, node: Node): string
+}
+
+/** Only its checksum leaves the host. */
+interface SecretFile {
+  kind: 'secret'
+  path: string
+  source: SecretSource
+}
+
+/** The step creates it in another way, such as `systemctl enable`. The probe only reads whether it exists. */
+interface Link {
+  kind: 'link'
+  path: string
+}
+
+let used: readonly FeatureFiles[] = []
+
+/** `useFeatures` calls this, as the probes are below the session. */
+export function useFeatureFiles(all: readonly FeatureFiles[]): void {
+  used = all
+}
+
+export function featureFiles(): readonly FeatureFiles[] {
+  return used
+}
+
+export function pathsOf(files: readonly FeatureFile[], ...kinds: FeatureFile['kind'][]): string[] {
+  return files.filter(({ kind }) => kinds.includes(kind)).map(({ path }) => path)
+}

@@ -1,0 +1,28 @@
+import type { FeatureFile, FeatureFiles } from '../../../etcd/feature-files.ts'
+import { enabledBy, jobLayoutOf } from './layout.ts'
+import { backupJob, backupService, backupSettings, backupTimer, restoreTest, testService, testTimer } from './texts.ts'
+
+/** The files of the jobs that save and test backups. */
+export const jobFiles: FeatureFiles = {
+  step: 'backups',
+  what: 'the timers for backups',
+  withoutSecrets: 'backup.secrets are neither checked nor installed, so copies of backups may fail',
+  list(cluster) {
+    const at = jobLayoutOf(cluster)
+    const saves = cluster.backup !== undefined
+    const tests = cluster.backup?.testS !== undefined
+    const secrets = Object.entries(cluster.backup?.secrets ?? {})
+    return [
+      { kind: 'script', path: at.job, mode: 0o700, isWanted: saves, text: backupJob },
+      { kind: 'text', path: at.settings, mode: 0o600, isWanted: saves, text: backupSettings },
+      ...secrets.map(([name, source]): FeatureFile => ({ kind: 'secret', path: `${at.secrets}/${name}`, source })),
+      { kind: 'text', path: at.service, mode: 0o644, isWanted: saves, text: backupService },
+      { kind: 'text', path: at.timer, mode: 0o644, isWanted: saves, text: backupTimer },
+      { kind: 'link', path: enabledBy(at.timer) },
+      { kind: 'script', path: at.test, mode: 0o700, isWanted: tests, text: restoreTest },
+      { kind: 'text', path: at.testService, mode: 0o644, isWanted: tests, text: testService },
+      { kind: 'text', path: at.testTimer, mode: 0o644, isWanted: tests, text: testTimer },
+      { kind: 'link', path: enabledBy(at.testTimer) },
+    ]
+  },
+}
