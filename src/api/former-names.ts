@@ -74,7 +74,7 @@ export {
   discardRollbackFiles as previousFiles,
   /** @deprecated `discardRollbackFiles` */
   discardRollbackFiles as discardBackups,
-} from '../steps/discard-backups.ts'
+} from '../steps/discard-rollback-files.ts'
 export {
   /** @deprecated `archiveData` */
   archiveData as setDataAside,

@@ -12,7 +12,7 @@ import {
 } from '../../etcd/snapshot-status.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import { isRead } from '../../preflight/data/snapshot.ts'
+import { isRead } from '../backups/restore/snapshot-fits.ts'
 import { backupRemarks, newestGood } from '../backups/stored/choose-backup.ts'
 import { fetchTested } from '../backups/stored/fetch-backup.ts'
 import { readBackups, type BackupJson } from '../backups/stored/read-backups.ts'

@@ -1,4 +1,4 @@
-import { clockToleranceMs } from '../backups/stored/parse-backups.ts'
+import { clockToleranceMs } from '../backups/info/parse-backups.ts'
 import type { BackupJson } from '../backups/stored/read-backups.ts'
 import type { Database } from './databases.ts'
 

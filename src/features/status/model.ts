@@ -1,4 +1,4 @@
-import type { ClientCertificateStatus } from './client-certificates.ts'
+import type { ClientCertificateStatus } from '../clients/status/client-certificates.ts'
 import type { AlarmStatus, ClusterAlarm } from '../../observe/cluster-alarms.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 

@@ -11,7 +11,7 @@ export async function deliveriesOf(
   session: Pick<Session, 'cluster' | 'state' | 'connections'> & Connecting,
 ): Promise<Read> {
   if (!delivers(session.cluster)) return undefined
-  const { deliveriesStatus, machineContext } = await import('./deliveries.ts')
+  const { deliveriesStatus, machineContext } = await import('../clients/status/read-deliveries.ts')
   return deliveriesStatus(machineContext(session))
 }
 
@@ -20,7 +20,7 @@ export function watchDeliveries({ cluster, state, reconnect }: HostOutputSession
   let last: Promise<Read> | undefined
   let dueMs = 0
   const read = async (connections: Session['connections']): Promise<Read> => {
-    const { deliveriesStatus } = await import('./deliveries.ts')
+    const { deliveriesStatus } = await import('../clients/status/read-deliveries.ts')
     const connect = async (machines: { name: string }[]) =>
       new Map(await Promise.all(machines.map(async ({ name }) => [name, await reconnect(name)] as const)))
     return deliveriesStatus({ cluster, state, connections, connect, signal, emit: () => {} })

@@ -6,7 +6,7 @@ set -eu
 umask 077
 . "$1"
 . ./common.sh
-. ./catalog.sh
+. ../info/catalog.sh
 . ./space.sh
 . ./retention.sh
 . ./members.sh

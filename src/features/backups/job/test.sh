@@ -7,7 +7,7 @@ set -eu
 umask 077
 . "$1"
 . ./common.sh
-. ./catalog.sh
+. ../info/catalog.sh
 . ./space.sh
 . ./metrics.sh
 . ./throwaway.sh

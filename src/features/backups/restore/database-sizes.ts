@@ -4,7 +4,7 @@ import { runScript } from '../../../engine/run-script.ts'
 import { BrokenDatabase } from '../../../etcd/bbolt-bytes.ts'
 import { readMeta } from '../../../etcd/bbolt-meta.ts'
 import type { NodeName } from '../../../inventory/model.ts'
-import type { SnapshotFacts } from '../../../preflight/data/snapshot.ts'
+import type { SnapshotFacts } from './snapshot-fits.ts'
 import type { Session } from '../../../session/session.ts'
 import { databaseOf } from './copy-database.ts'
 

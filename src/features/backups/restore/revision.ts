@@ -1,4 +1,4 @@
-import { leastRaise } from '../../../etcd/restore-amounts.ts'
+import { leastRaise } from './amounts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { readBackups } from '../stored/read-backups.ts'

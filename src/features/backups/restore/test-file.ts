@@ -7,7 +7,7 @@ import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapsho
 import { seeHosts } from '../../../observe/hosts.ts'
 import { isHealthy, isLeader } from '../../../observe/members.ts'
 import { reachedHosts } from '../../../observe/state.ts'
-import { isRead } from '../../../preflight/data/snapshot.ts'
+import { isRead } from './snapshot-fits.ts'
 import { testBeforeRestore, testRestore, type Tested } from '../stored/test-restore.ts'
 import type { Session } from '../../../session/session.ts'
 

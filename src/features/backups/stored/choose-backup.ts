@@ -1,8 +1,8 @@
 import { holdDays } from '../job/texts.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
-import type { BackupJson } from './backup-model.ts'
+import type { BackupJson } from '../info/backup-model.ts'
 import { withDrops } from './key-drop.ts'
-import { clockToleranceMs } from './parse-backups.ts'
+import { clockToleranceMs } from '../info/parse-backups.ts'
 
 /** Sorts backups: the cluster with the latest one first. Within a cluster the revision decides, because a clock may have been wrong. */
 export function newestFirst(backups: readonly BackupJson[]): BackupJson[] {

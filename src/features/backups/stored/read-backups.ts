@@ -6,11 +6,11 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import type { Session } from '../../../session/session.ts'
-import type { BackupHost, BackupJson } from './backup-model.ts'
+import type { BackupHost, BackupJson } from '../info/backup-model.ts'
 import { newestFirst } from './choose-backup.ts'
-import { parseBackups } from './parse-backups.ts'
+import { parseBackups } from '../info/parse-backups.ts'
 
-export type { BackupJson } from './backup-model.ts'
+export type { BackupJson } from '../info/backup-model.ts'
 
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 
@@ -68,4 +68,4 @@ export function neededBackup({ backup, file }: Cluster): NonNullable<Cluster['ba
   throw usageError(`${file} sets no backup`, "add one, then run etcd-deploy up: backup: { every: '6h' }")
 }
 
-const list = shellFile(import.meta.url, './list-backups.sh')
+const list = shellFile(import.meta.url, '../info/list-backups.sh')

@@ -2,7 +2,7 @@ import { usageError, type ExitCode } from '../../../base/errors.ts'
 import type { OperationOptions } from '../../../session/operation/run.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
 import { operationNames } from '../../../engine/operation-names.ts'
-import type { DeliveryOptions } from '../../clients/delivery/at-pause.ts'
+import type { DeliveryOptions } from '../pause-deliveries.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 
 export interface RotateOptions extends OperationOptions, DeliveryOptions {

@@ -9,7 +9,7 @@ import { newestOf } from '../../../pki/client-files.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
-import { excusedMachines, type DeliveryOptions } from './at-pause.ts'
+import { excusedMachines, type DeliveryOptions } from '../../certificates/pause-deliveries.ts'
 import {
   compareDeliveries,
   deliveryWaves,

@@ -1,5 +1,5 @@
 import type { Session } from '../../../session/session.ts'
-import type { DeliveryOptions } from './at-pause.ts'
+import type { DeliveryOptions } from '../../certificates/pause-deliveries.ts'
 import type { Delivered, FailsOn } from './deliver.ts'
 
 /** Calls `deliverCertificates`, whose code is loaded only if a client of the inventory has `deliver`. */

@@ -1,10 +1,10 @@
-import { layoutOf } from '../../etcd/layout.ts'
-import { readCertificates, type Certificate } from '../../pki/certificate.ts'
-import { daysLeft, isDue } from '../../pki/reissue.ts'
-import { reached } from '../../observe/state.ts'
-import type { CertificateDue, CertificateStatus } from './model.ts'
-import type { StatusReading } from './reading.ts'
-import type { ServedSeen } from '../../observe/network/tls-endpoints.ts'
+import { layoutOf } from '../etcd/layout.ts'
+import { readCertificates, type Certificate } from '../pki/certificate.ts'
+import { daysLeft, isDue } from '../pki/reissue.ts'
+import { reached } from './state.ts'
+import type { CertificateDue, CertificateStatus } from '../features/status/model.ts'
+import type { StatusReading } from '../features/status/reading.ts'
+import type { ServedSeen } from './network/tls-endpoints.ts'
 
 /** Returns the certificates that a member presents, or those on its disk if the connection failed. */
 export function certificates(reading: StatusReading, name: string): CertificateStatus[] {

@@ -1,8 +1,8 @@
-import { reachedHosts } from '../../observe/state.ts'
-import type { BackupJson } from '../backups/stored/read-backups.ts'
-import type { BackupAge, BackupsStatus } from './model.ts'
-import type { StatusReading } from './reading.ts'
-import { jobLayoutOf } from '../backups/job/layout.ts'
+import { reachedHosts } from '../../../observe/state.ts'
+import type { BackupJson } from '../stored/read-backups.ts'
+import type { BackupAge, BackupsStatus } from '../../status/model.ts'
+import type { StatusReading } from '../../status/reading.ts'
+import { jobLayoutOf } from '../job/layout.ts'
 
 /** Returns the newest backup, the newest that was copied and the newest that was restored in a test, and whether they are too old. */
 export function backupsStatus(reading: StatusReading, clusterId: string | undefined): BackupsStatus | null {

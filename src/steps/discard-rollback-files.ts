@@ -27,7 +27,7 @@ export const discardRollbackFiles: EtcdStep = {
     }),
 }
 
-const discard = shellFile(import.meta.url, './discard-backups.sh')
+const discard = shellFile(import.meta.url, './discard-rollback-files.sh')
 
 function isHealthyWithCurrentFiles(on: ReachedHost, env: string): boolean {
   const written = on.files.get(env)?.text

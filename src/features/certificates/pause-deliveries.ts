@@ -1,9 +1,9 @@
-import { refusedError, usageError } from '../../../base/errors.ts'
-import { quoteFileName } from '../../../base/quote.ts'
-import type { Cluster } from '../../../inventory/model.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import type { Session } from '../../../session/session.ts'
-import { deliverIfAny } from './if-any.ts'
+import { refusedError, usageError } from '../../base/errors.ts'
+import { quoteFileName } from '../../base/quote.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import type { Session } from '../../session/session.ts'
+import { deliverIfAny } from '../clients/delivery/if-any.ts'
 
 export interface DeliveryOptions extends CommonOptions {
   /** Machines of `deliver.to`, separated by commas, whose failed delivery does not hold up the operation. */

@@ -9,7 +9,7 @@ import {
   checkQuota,
   checkSnapshotFits,
   checkSnapshotVersion,
-} from '../../../../../src/preflight/data/snapshot.ts'
+} from '../../../../../src/features/backups/restore/snapshot-fits.ts'
 import { reached, type ObservedState } from '../../../../../src/observe/state.ts'
 import { initialCluster } from '../../../../../src/etcd/urls.ts'
 import { checkSameMembers } from '../../../../../src/features/backups/restore/situation.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { layoutOf } from '../../../src/etcd/layout.ts'
-import { discardRollbackFiles } from '../../../src/steps/discard-backups.ts'
+import { discardRollbackFiles } from '../../../src/steps/discard-rollback-files.ts'
 import type { FileSeen, ReachedHost } from '../../../src/observe/state.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'

@@ -5,7 +5,7 @@ import { shellFile } from '../../../../../src/base/shell-file.ts'
 import { runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
 const functions = [
-  shellFile(import.meta.url, '../../../../../src/features/backups/job/catalog.sh'),
+  shellFile(import.meta.url, '../../../../../src/features/backups/info/catalog.sh'),
   shellFile(import.meta.url, '../../../../../src/features/backups/job/retention.sh'),
 ].join('\n')
 

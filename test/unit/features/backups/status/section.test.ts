@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { statusOf } from '../../../../src/features/status/evaluate.ts'
-import type { BackupJson, ListedHost } from '../../../../src/features/backups/stored/backup-model.ts'
-import { noColors } from '../../../../src/ui/colors.ts'
-import { statusText } from '../../../../src/features/status/text/status-text.ts'
-import { cluster, host, reading } from '../../observe/samples.ts'
-import { backupAt, diskWith } from '../backups/samples.ts'
-import { jobLayoutOf } from '../../../../src/features/backups/job/layout.ts'
+import { statusOf } from '../../../../../src/features/status/evaluate.ts'
+import type { BackupJson, ListedHost } from '../../../../../src/features/backups/info/backup-model.ts'
+import { noColors } from '../../../../../src/ui/colors.ts'
+import { statusText } from '../../../../../src/features/status/text/status-text.ts'
+import { cluster, host, reading } from '../../../observe/samples.ts'
+import { backupAt, diskWith } from '../samples.ts'
+import { jobLayoutOf } from '../../../../../src/features/backups/job/layout.ts'
 
 const plain = cluster({ backup: { every: '6h', test: '7d' } })
 const copying = cluster({ backup: { every: '6h', copyWith: ['cp', '{file}', '/mnt/{name}'] } })

@@ -1,8 +1,8 @@
-import { usableClients } from '../../desired/revoked-clients.ts'
-import type { Cluster } from '../../inventory/model.ts'
-import { handedOut } from '../../pki/handed-out.ts'
-import { daysLeft, isDue } from '../../pki/reissue.ts'
-import type { PkiStore } from '../../pki/store.ts'
+import { usableClients } from '../../../desired/revoked-clients.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { handedOut } from '../../../pki/handed-out.ts'
+import { daysLeft, isDue } from '../../../pki/reissue.ts'
+import type { PkiStore } from '../../../pki/store.ts'
 
 /** The certificate of a client without `deliver`. Its machines are unknown, so this is the last one that the user got from `pki/`. */
 export interface ClientCertificateStatus {

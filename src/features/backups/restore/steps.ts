@@ -5,7 +5,7 @@ import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../../observe/member-data.ts'
 import { withFiles, type FileSeen } from '../../../observe/state.ts'
 import type { SnapshotWanted, EtcdStep } from '../../../desired/state.ts'
-import { kibToRestore, leastRaise } from '../../../etcd/restore-amounts.ts'
+import { kibToRestore, leastRaise } from './amounts.ts'
 import { changeEach } from '../../../steps/host-change.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 
@@ -71,4 +71,4 @@ function snapshotFile(path: string, { file, sizeBytes, sha256 }: SnapshotWanted)
   }
 }
 
-const restore = shellFile(import.meta.url, './restore.sh')
+const restore = shellFile(import.meta.url, './restore-data.sh')

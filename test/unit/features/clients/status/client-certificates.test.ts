@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { clientCertificates } from '../../../../src/features/status/client-certificates.ts'
-import { statusOf } from '../../../../src/features/status/evaluate.ts'
-import { metricsText } from '../../../../src/features/status/metrics-text.ts'
-import { keepHandedOut, noteExported } from '../../../../src/pki/handed-out.ts'
-import { minimal, resolved } from '../../inventory/samples.ts'
-import { reading } from '../../observe/samples.ts'
-import { leafRequest, notBefore } from '../../pki/samples.ts'
-import { madePki, site } from '../certificates/certs/run.ts'
+import { clientCertificates } from '../../../../../src/features/clients/status/client-certificates.ts'
+import { statusOf } from '../../../../../src/features/status/evaluate.ts'
+import { metricsText } from '../../../../../src/features/status/metrics-text.ts'
+import { keepHandedOut, noteExported } from '../../../../../src/pki/handed-out.ts'
+import { minimal, resolved } from '../../../inventory/samples.ts'
+import { reading } from '../../../observe/samples.ts'
+import { leafRequest, notBefore } from '../../../pki/samples.ts'
+import { madePki, site } from '../../certificates/certs/run.ts'
 
 const cluster = resolved(
   minimal({ tls: { clients: { app: { cn: 'app', deliver: { to: ['db1'], directory: '/d' } } } } }),
