@@ -1,4 +1,4 @@
-import { Argument, type Command } from 'commander'
+import { Argument, type Command } from '@commander-js/extra-typings'
 
 import type { Shell } from './completion-scripts.ts'
 import { exitCode, type ExitCode } from '../base/errors.ts'
@@ -10,7 +10,7 @@ export function addCompletion(root: Command, end: (code: ExitCode) => void): voi
     .description('print a script with which a shell completes commands, options and nodes')
     .addArgument(new Argument('<shell>', 'the shell').choices(shells))
     .argument('[words...]', 'after --: print only what can follow these words; the script uses this')
-    .action(async (shell: Shell, words: string[]) => {
+    .action(async (shell, words) => {
       const [{ scripts }, { completions }] = await Promise.all([
         import('./completion-scripts.ts'),
         import('./completions.ts'),

@@ -1,9 +1,9 @@
-import type { Command, Option } from 'commander'
+import type { CommandUnknownOpts, Option } from '@commander-js/extra-typings'
 
 import { continueList, nodeNames, candidateLine, type Shell } from './completion-scripts.ts'
 
 /** Returns one line for each completion of the last word. */
-export async function completions(root: Command, shell: Shell, words: readonly string[]): Promise<string> {
+export async function completions(root: CommandUnknownOpts, shell: Shell, words: readonly string[]): Promise<string> {
   // bash separates `--on=node1` at the equals sign.
   const before = words.slice(0, -1).filter((word) => word !== '=')
   const last = words.at(-1) === '=' ? '' : (words.at(-1) ?? '')
@@ -17,7 +17,7 @@ interface Candidate {
 }
 
 /** `before`: the words before the cursor, without the program. `last`: the word at the cursor. The shell itself completes files. */
-async function candidatesFor(root: Command, before: readonly string[], last: string): Promise<Candidate[]> {
+async function candidatesFor(root: CommandUnknownOpts, before: readonly string[], last: string): Promise<Candidate[]> {
   const { command, values, open, inventory } = read(root, before)
   const asWords = (words: readonly string[]): Candidate[] => words.map((word) => ({ word }))
   const nodes = async (): Promise<Candidate[]> => asWords(continueList(await nodeNames(inventory), last))
@@ -38,7 +38,7 @@ async function candidatesFor(root: Command, before: readonly string[], last: str
 }
 
 interface Reading {
-  command: Command
+  command: CommandUnknownOpts
   /** The arguments of the command. */
   values: string[]
   /** The option whose value comes next. */
@@ -46,7 +46,7 @@ interface Reading {
   inventory: string | undefined
 }
 
-function read(root: Command, words: readonly string[]): Reading {
+function read(root: CommandUnknownOpts, words: readonly string[]): Reading {
   const reading: Reading = { command: root, values: [], open: undefined, inventory: undefined }
   for (const word of words) {
     const { command, open } = reading

@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command } from '@commander-js/extra-typings'
 
 import { allFeatures } from '../features/all.ts'
 import { examples } from '../session/command-options.ts'

@@ -1,10 +1,10 @@
-import type { Command, Option } from 'commander'
+import type { CommandUnknownOpts, Option } from '@commander-js/extra-typings'
 
 /** The placeholders of options whose values are separated by commas. */
 const list = /<(nodes|members|list|names|kinds|old=new,\.\.\.)>/
 
 /** By itself, commander keeps only the last value of a repeated option. With this, lists add up, and other options must agree. */
-export function keepRepeatedOptions(command: Command): void {
+export function keepRepeatedOptions(command: CommandUnknownOpts): void {
   for (const option of command.options) if (option.required || option.optional) watch(command, option)
   for (const below of command.commands) keepRepeatedOptions(below)
 }
@@ -13,7 +13,7 @@ export function isList(option: Option): boolean {
   return list.test(option.flags)
 }
 
-function watch(command: Command, option: Option): void {
+function watch(command: CommandUnknownOpts, option: Option): void {
   /** null stands for an option without its optional value. */
   const given = new Set<string | null>()
   // The listener of commander runs first, so each value has been validated.

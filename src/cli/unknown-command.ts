@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { nearest } from '../base/nearest.ts'
 import { wholeName } from '../session/command-options.ts'
 
@@ -6,7 +6,7 @@ import { wholeName } from '../session/command-options.ts'
  * Returns an error message if a word is no command. commander does not report it if `--help` follows: it prints the help of the words
  * before.
  */
-export function unknownCommand(root: Command, args: readonly string[]): string | undefined {
+export function unknownCommand(root: CommandUnknownOpts, args: readonly string[]): string | undefined {
   let group = root
   for (const word of args) {
     if (word.startsWith('-') || word === 'help' || group.commands.length === 0) return undefined
@@ -17,7 +17,7 @@ export function unknownCommand(root: Command, args: readonly string[]): string |
   return undefined
 }
 
-function messageFor(root: Command, group: Command, word: string): string {
+function messageFor(root: CommandUnknownOpts, group: CommandUnknownOpts, word: string): string {
   const suggested = suggestions(root, group, word)
   return [
     `error: unknown command '${word}'`,
@@ -35,7 +35,7 @@ const ofEtcdctl = new Map([
 ])
 
 /** Finds commands of this name in other groups, or else the most similar name, first in this group and then in all. */
-function suggestions(root: Command, group: Command, word: string): Command[] {
+function suggestions(root: CommandUnknownOpts, group: CommandUnknownOpts, word: string): CommandUnknownOpts[] {
   const all = callable(root)
   const elsewhere = all.filter((command) => command.name() === (ofEtcdctl.get(word) ?? word))
   if (elsewhere.length > 0) return elsewhere
@@ -48,7 +48,7 @@ function suggestions(root: Command, group: Command, word: string): Command[] {
 }
 
 /** Lists the commands below this one that can be called, without groups. */
-export function callable(command: Command): Command[] {
+export function callable(command: CommandUnknownOpts): CommandUnknownOpts[] {
   return command.commands.flatMap((each) => (each.commands.length === 0 ? [each] : callable(each)))
 }
 

@@ -1,15 +1,17 @@
-import type { Command } from 'commander'
+import type { Command, CommandUnknownOpts } from '@commander-js/extra-typings'
 
 import { usageError } from '../base/errors.ts'
 import type { CommonOptions } from './options.ts'
 
+// These functions have no written return types: the compiler derives the types of the options from their flags.
+
 /** Adds the options that every command with an inventory has. */
-export function basic(command: Command, lines: readonly string[]): Command {
+export function basic(command: Command, lines: readonly string[]) {
   return helped(withInventory(command).option('-y, --yes', yes), lines)
 }
 
 /** Adds the options of commands that connect to the hosts. */
-export function withHostOptions(command: Command, lines: readonly string[]): Command {
+export function withHostOptions(command: Command, lines: readonly string[]) {
   const extended = withInventory(command)
     .option('--json', 'print JSON, one object in each line')
     .option('-v, --verbose', verbose)
@@ -19,22 +21,13 @@ export function withHostOptions(command: Command, lines: readonly string[]): Com
 }
 
 /** Adds the options of commands that can change only some of the hosts. */
-export function changing(command: Command, lines: readonly string[]): Command {
-  return allowingDowntime(
-    withHostOptions(command, lines).option(
+export function changing(command: Command, lines: readonly string[]) {
+  return withHostOptions(command, lines)
+    .option(
       '--on <nodes>',
       'change only these nodes (names, separated by commas); the other hosts count only for the quorum',
-    ),
-  )
-}
-
-export function allowingDowntime(command: Command): Command {
-  return command.option('--allow-downtime', allowDowntime)
-}
-
-/** Adds `--abort`, for commands that keep an operation record. */
-export function abortable(command: Command): Command {
-  return command.option('--abort', 'cancel the unfinished operation, if it has changed nothing yet')
+    )
+    .option('--allow-downtime', allowDowntime)
 }
 
 export function withFile<T extends CommonOptions>(options: T, file: string | undefined): T {
@@ -46,13 +39,14 @@ export function withFile<T extends CommonOptions>(options: T, file: string | und
   )
 }
 
+export const abort = 'cancel the unfinished operation, if it has changed nothing yet'
 export const acceptNewHostKeys = 'accept the keys of hosts that are not in known_hosts'
 export const allowDowntime = 'continue even if the cluster loses its quorum temporarily'
 export const noSnapshot = 'save no snapshot before the first change'
 export const verbose = 'show every command on every host, with its duration'
 const yes = 'answer yes to all questions, except about host keys and lost quorum'
 
-function withInventory(command: Command): Command {
+function withInventory(command: Command) {
   return command.option(
     '-i, --inventory <file>',
     'inventory file (default: inventory.ts, etcd-deploy.config.ts or inventory.json in this directory or a parent)',
@@ -60,7 +54,7 @@ function withInventory(command: Command): Command {
 }
 
 /** Adds examples and the hint at `--help`. Commands without an inventory need only this. */
-export function helped(command: Command, lines: readonly string[]): Command {
+export function helped<C extends CommandUnknownOpts>(command: C, lines: readonly string[]): C {
   return command
     .exitOverride()
     .showHelpAfterError(`(${wholeName(command)} --help shows its options)`)
@@ -72,6 +66,6 @@ export function examples(lines: readonly string[]): string {
 }
 
 /** `etcd-deploy snapshot save` */
-export function wholeName(command: Command): string {
+export function wholeName(command: CommandUnknownOpts): string {
   return command.parent === null ? command.name() : `${wholeName(command.parent)} ${command.name()}`
 }

@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import type { Command } from '@commander-js/extra-typings'
 
 import type { RecordedOperation } from './operation/recorded.ts'
 import { useFeatureFiles, type FeatureFiles } from '../etcd/feature-files.ts'

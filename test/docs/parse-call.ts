@@ -1,4 +1,4 @@
-import type { Command, CommanderError } from 'commander'
+import type { CommandUnknownOpts, CommanderError } from '@commander-js/extra-typings'
 import { program } from '../../src/cli/program.ts'
 import { unknownCommand } from '../../src/cli/unknown-command.ts'
 
@@ -23,15 +23,15 @@ export function commandNames(): string[] {
   return callable(program('0.0.0', () => {})).map(nameOf)
 }
 
-export function nameOf(command: Command): string {
+export function nameOf(command: CommandUnknownOpts): string {
   const before = command.parent?.parent ? `${nameOf(command.parent)} ` : ''
   return `${before}${command.name()}`
 }
 
-export function below(command: Command): Command[] {
+export function below(command: CommandUnknownOpts): CommandUnknownOpts[] {
   return command.commands.flatMap((each) => [each, ...below(each)])
 }
 
-function callable(root: Command): Command[] {
+function callable(root: CommandUnknownOpts): CommandUnknownOpts[] {
   return below(root).filter(({ commands }) => commands.length === 0)
 }

@@ -13,16 +13,16 @@ const upToUi = [...upToDesired, 'preflight', 'steps', 'ui', 'host/connect.ts', '
 const host = 'host/host.ts'
 const model = 'inventory/model.ts'
 const state = 'state/state.ts'
-const commander = ['commander', '@commander-js/extra-typings']
+const commander = '@commander-js/extra-typings'
 
 /** What each directory of `src/` may import, from the top down. All may import their own files, `base` and the modules of Node. */
 // oxfmt-ignore
 export const layers: Readonly<Record<string, Layer>> = {
   'index.ts': { imports: ['api', 'features', 'steps', ...upToDesired], types: [host] },
   api:        { imports: ['features', 'steps', ...upToDesired], types: [host] },
-  cli:        { imports: ['features/all.ts', 'session', 'ui', 'inventory/load.ts'], types: ['features'], packages: commander },
-  features:   { imports: ['../playbooks', 'session', ...upToUi], types: [host, state], packages: [...commander, 'p-limit', 'yaml', 'yauzl', 'zod'] },
-  session:    { imports: [state, ...upToUi], types: [host], packages: [...commander, 'p-limit', 'zod'] },
+  cli:        { imports: ['features/all.ts', 'session', 'ui', 'inventory/load.ts'], types: ['features'], packages: [commander] },
+  features:   { imports: ['../playbooks', 'session', ...upToUi], types: [host, state], packages: [commander, 'p-limit', 'yaml', 'yauzl', 'zod'] },
+  session:    { imports: [state, ...upToUi], types: [host], packages: [commander, 'p-limit', 'zod'] },
   ui:         { types: ['engine/events.ts', model], packages: ['chalk', 'listr2', 'string-width'] },
   preflight:  { imports: upToDesired, types: [host, state] },
   steps:      { imports: upToDesired, types: [host] },

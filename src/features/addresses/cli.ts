@@ -1,33 +1,34 @@
-import { InvalidArgumentError, type Command } from 'commander'
+import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import type { ChangeIpOptions } from './command.ts'
-import { abortable, allowDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
+import { abort, allowDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
+
+/** The types of commander take the dots for a list of arguments, but the value is one text. */
+const mapFlag = '--map <old=new,...>' as '--map <text>'
 
 export function addChangeIp(root: Command, end: (code: ExitCode) => void): void {
-  abortable(
-    withHostOptions(root.command('change-ip'), [
-      'change-ip node2 10.0.0.9',
-      'change-ip node2 --client-port 2479',
-      'change-ip --map 10.0.0.1=10.1.0.1,10.0.0.2=10.1.0.2,10.0.0.3=10.1.0.3',
-      'change-ip',
-      'change-ip --abort',
-    ]),
-  )
+  withHostOptions(root.command('change-ip'), [
+    'change-ip node2 10.0.0.9',
+    'change-ip node2 --client-port 2479',
+    'change-ip --map 10.0.0.1=10.1.0.1,10.0.0.2=10.1.0.2,10.0.0.3=10.1.0.3',
+    'change-ip',
+    'change-ip --abort',
+  ])
     .description('change the addresses, ports or DNS names of members, even if all old addresses are already lost')
     .argument(
       '[node]',
       'the member (default: finish an interrupted change, or apply the addresses in an edited inventory)',
     )
     .argument('[address]', 'its new address or DNS name')
-    .option('--map <old=new,...>', 'change several members, one at a time; or a file with OLD=NEW in each line')
+    .option('--abort', abort)
+    .option(mapFlag, 'change several members, one at a time; or a file with OLD=NEW in each line')
     .option('--peer <address>', 'address at which the other members reach it')
     .option('--client <address>', 'address at which clients reach it')
     .option('--peer-port <port>', 'new peer port', portOption)
     .option('--client-port <port>', 'new client port', portOption)
     .option('--no-snapshot', noSnapshot)
     .option('--allow-downtime', allowDowntime)
-    .action(async (node: string | undefined, address: string | undefined, options: ChangeIpOptions) =>
+    .action(async (node, address, options) =>
       end(await (await import('./command.ts')).changeIp({ ...options, node, address })),
     )
 }

@@ -1,22 +1,19 @@
-import { InvalidArgumentError, type Command } from 'commander'
+import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import type { AdoptOptions } from './command.ts'
-import { abortable, allowingDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
+import { abort, allowDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
 
 export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
-  abortable(
-    allowingDowntime(
-      withHostOptions(root.command('adopt'), [
-        'adopt 10.0.0.1',
-        'adopt 10.0.0.1 --user root --output prod.ts',
-        'adopt --convert -i prod.ts',
-        'adopt --revert node2',
-      ]),
-    ),
-  )
+  withHostOptions(root.command('adopt'), [
+    'adopt 10.0.0.1',
+    'adopt 10.0.0.1 --user root --output prod.ts',
+    'adopt --convert -i prod.ts',
+    'adopt --revert node2',
+  ])
     .description('take over a running etcd that another tool or a person has set up')
     .argument('[addresses...]', 'a host where a member runs; the other members are found through it')
+    .option('--allow-downtime', allowDowntime)
+    .option('--abort', abort)
     .option('--output <file>', 'inventory to create (default: inventory.ts)')
     .option('--cluster <name>', 'name for the cluster')
     .option('--nodes <list>', 'NAME=ADDRESS,…: the SSH addresses of members, if they differ from their peer URLs')
@@ -41,9 +38,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     )
     .option('--no-snapshot', noSnapshot)
     .option('--revert <nodes>', 'run these members again as before (names, separated by commas)')
-    .action(async (addresses: string[], options: AdoptOptions) =>
-      end(await (await import('./command.ts')).adopt(addresses, options)),
-    )
+    .action(async (addresses, options) => end(await (await import('./command.ts')).adopt(addresses, options)))
 }
 
 function portOption(text: string): number {

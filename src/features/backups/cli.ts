@@ -1,7 +1,6 @@
-import type { Command } from 'commander'
+import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import type { ChangeOptions, CommonOptions } from '../../session/options.ts'
 import { withHostOptions } from '../../session/command-options.ts'
 
 export function addBackup(root: Command, end: (code: ExitCode) => void): void {
@@ -12,12 +11,12 @@ export function addBackup(root: Command, end: (code: ExitCode) => void): void {
 
   withHostOptions(backup.command('list'), ['backup list', 'backup list -i prod.ts --json'])
     .description('list the backups on all hosts, the newest first')
-    .action(async (options: CommonOptions) => end(await (await import('./list.ts')).backupList(options)))
+    .action(async (options) => end(await (await import('./list.ts')).backupList(options)))
 
   withHostOptions(backup.command('now'), ['backup now', 'backup now --on node2'])
     .description('save a backup on each host now, one after the other')
     .option('--on <nodes>', 'only on these nodes (names, separated by commas)')
-    .action(async (options: ChangeOptions) => end(await (await import('./now.ts')).backupNow(options)))
+    .action(async (options) => end(await (await import('./now.ts')).backupNow(options)))
 
   withHostOptions(backup.command('fetch'), [
     'backup fetch 2026-11-21T06-00-00Z-node1',
@@ -26,7 +25,5 @@ export function addBackup(root: Command, end: (code: ExitCode) => void): void {
     .description('copy a backup from its host, and verify it')
     .argument('<name>', 'name of the backup, as in backup list')
     .argument('[file]', 'local file to write (default: the name with .db)')
-    .action(async (name: string, file: string | undefined, options: CommonOptions) =>
-      end(await (await import('./fetch.ts')).backupFetch(name, file, options)),
-    )
+    .action(async (name, file, options) => end(await (await import('./fetch.ts')).backupFetch(name, file, options)))
 }

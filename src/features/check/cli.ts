@@ -1,8 +1,7 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { withFile, withHostOptions } from '../../session/command-options.ts'
-import type { CheckOptions } from './command.ts'
 
 export function addCheck(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('check'), ['check', 'check inventory.ts --write', 'check --load s'])
@@ -15,7 +14,5 @@ export function addCheck(root: Command, end: (code: ExitCode) => void): void {
         'run the performance check of etcd on the cluster for a minute, then compact',
       ).choices(['s', 'm', 'l', 'xl']),
     )
-    .action(async (file: string | undefined, options: CheckOptions) =>
-      end(await (await import('./command.ts')).check(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./command.ts')).check(withFile(options, file))))
 }

@@ -1,9 +1,8 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { basic, withFile } from '../../session/command-options.ts'
 import { programs } from './endpoints/client-settings.ts'
-import type { EndpointsOptions } from './endpoints/command.ts'
 
 export function addEndpoints(root: Command, end: (code: ExitCode) => void): void {
   basic(root.command('endpoints'), [
@@ -27,7 +26,7 @@ export function addEndpoints(root: Command, end: (code: ExitCode) => void): void
     .option('--listen <address>', 'for haproxy: its address, with an optional port (default: 127.0.0.1:2379)')
     .option('--domain <domain>', 'for dns: the domain of the SRV records (default: the only DNS name in tls.sans)')
     .option('--json', 'print one JSON object')
-    .action(async (file: string | undefined, options: EndpointsOptions) =>
+    .action(async (file, options) =>
       end(await (await import('./endpoints/command.ts')).endpoints(withFile(options, file))),
     )
 }

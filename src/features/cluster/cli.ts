@@ -1,11 +1,7 @@
-import type { Command } from 'commander'
+import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { basic, changing, withFile, withHostOptions } from '../../session/command-options.ts'
-import type { InitOptions } from '../../session/inventory/answers.ts'
-import type { ChangeOptions, CommonOptions } from '../../session/options.ts'
-import type { DownOptions } from './down/command.ts'
-import type { RunPlaybookOptions } from './run/command.ts'
 
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('init'), [
@@ -26,39 +22,31 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     )
     .option('--tls <mode>', 'mutual, server or off (default: mutual)')
     .option('--no-try', 'do not connect to the hosts')
-    .action(async (file: string | undefined, options: InitOptions) =>
+    .action(async (file, options) =>
       end(await (await import('./init/command.ts')).init(withFile(options, file), root.version() ?? '')),
     )
 
   changing(root.command('up'), ['up', 'up inventory.ts', 'up --yes --json'])
     .description('create the cluster, or change it to match the inventory')
     .argument('[inventory]', 'inventory file')
-    .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('./up/command.ts')).up(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./up/command.ts')).up(withFile(options, file))))
 
   withHostOptions(root.command('plan'), ['plan', 'plan inventory.ts --detailed-exitcode'])
     .description('show the changes that up would make, with diffs')
     .argument('[inventory]', 'inventory file')
     .option('--on <nodes>', 'show only the changes on these nodes (names, separated by commas)')
     .option('--detailed-exitcode', 'exit with code 4 if there are changes')
-    .action(async (file: string | undefined, options: ChangeOptions & { detailedExitcode?: true }) =>
-      end(await (await import('./plan/command.ts')).plan(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./plan/command.ts')).plan(withFile(options, file))))
 
   changing(root.command('restart'), ['restart', 'restart inventory.ts --on node2'])
     .description('restart the members one at a time, the leader last')
     .argument('[inventory]', 'inventory file')
-    .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('./restart/command.ts')).restart(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./restart/command.ts')).restart(withFile(options, file))))
 
   changing(root.command('stop'), ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
     .description('stop the cluster, or with --on some members; they start again when their hosts boot')
     .argument('[inventory]', 'inventory file')
-    .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('./stop/command.ts')).stop(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./stop/command.ts')).stop(withFile(options, file))))
 
   withHostOptions(root.command('start'), ['start', 'start inventory.ts', 'start --on node1,node2'])
     .description('start all stopped members at once, and wait until they are healthy')
@@ -67,9 +55,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       '--on <nodes>',
       'start only these nodes (names, separated by commas); the other hosts count only for the quorum',
     )
-    .action(async (file: string | undefined, options: ChangeOptions) =>
-      end(await (await import('./start/command.ts')).start(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./start/command.ts')).start(withFile(options, file))))
 
   withHostOptions(root.command('down'), ['down', 'down inventory.ts --yes', 'down --without node3'])
     .description('remove the cluster from its hosts; its data is renamed, not deleted')
@@ -79,9 +65,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       '--without <members>',
       'ignore these members (names or IDs, separated by commas), because their hosts are lost or not in the inventory',
     )
-    .action(async (file: string | undefined, options: DownOptions) =>
-      end(await (await import('./down/command.ts')).down(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./down/command.ts')).down(withFile(options, file))))
 
   changing(root.command('run'), ['run ./chrony.ts', 'run ./chrony.ts prod.ts --dry-run', 'run ./mine.ts --on node2'])
     .description(
@@ -90,7 +74,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     .argument('<playbook>', 'file that exports the playbook')
     .argument('[inventory]', 'inventory file')
     .option('--dry-run', 'show its changes without applying them')
-    .action(async (playbook: string, file: string | undefined, options: RunPlaybookOptions) =>
+    .action(async (playbook, file, options) =>
       end(await (await import('./run/command.ts')).runPlaybook(playbook, withFile(options, file))),
     )
 
@@ -98,7 +82,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     .description('show the effective inventory, with all defaults and the origin of each value')
     .argument('[inventory]', 'inventory file')
     .option('--json', 'print one JSON object')
-    .action(async (file: string | undefined, options: CommonOptions) =>
+    .action(async (file, options) =>
       end(await (await import('./inventory/command.ts')).inventory(withFile(options, file))),
     )
 }

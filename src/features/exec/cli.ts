@@ -1,9 +1,6 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command } from '@commander-js/extra-typings'
 
 import { allowDowntime, withHostOptions, withFile } from '../../session/command-options.ts'
-import type { ExecOptions } from './command.ts'
-import type { RollingOptions } from './rolling.ts'
-import type { LogsOptions } from './logs/command.ts'
 
 /** `exec` and `logs` print the output of all hosts, line by line. */
 export function addExec(root: Command, end: (code: number) => void): void {
@@ -27,7 +24,7 @@ export function addExec(root: Command, end: (code: number) => void): void {
     .option('--allow-downtime', `with --rolling: ${allowDowntime}`)
     .addOption(new Option('--continue', 'with --rolling: resume the unfinished run').conflicts('abort'))
     .option('--abort', 'with --rolling: cancel the unfinished run, and start its stopped member')
-    .action(async (words: string[], options: ExecOptions & RollingOptions & { rolling?: true }, command: Command) => {
+    .action(async (words, options, command) => {
       const needsNoWords = (options.reboot ?? options.continue ?? options.abort) !== undefined
       if (options.rolling !== true && (needsNoWords || options.allowDowntime === true))
         command.error('error: --reboot, --allow-downtime, --continue and --abort need --rolling')
@@ -45,7 +42,5 @@ export function addExec(root: Command, end: (code: number) => void): void {
       "show all lines since this time: 10m, '2026-11-21 12:00' (time zone of the host), 2026-11-21T12:00:00Z",
     )
     .option('--on <nodes>', 'show only these nodes (names, separated by commas)')
-    .action(async (file: string | undefined, options: LogsOptions) =>
-      end(await (await import('./logs/command.ts')).logs(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./logs/command.ts')).logs(withFile(options, file))))
 }

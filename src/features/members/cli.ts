@@ -1,53 +1,41 @@
-import type { OperationOptions } from '../../session/operation/run.ts'
-import type { Command } from 'commander'
+import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abortable, noSnapshot, withHostOptions } from '../../session/command-options.ts'
-import type { ConsentOptions } from '../adoption/consent.ts'
-import type { ReplaceOptions } from './replace.ts'
-import type { AbortOptions } from '../../session/operation/abort.ts'
-import type { ChangeOptions, CommonOptions } from '../../session/options.ts'
+import { abort, noSnapshot, withHostOptions } from '../../session/command-options.ts'
 
 export function addMember(root: Command, end: (code: ExitCode) => void): void {
   const member = root.command('member').description('list, add, remove and replace members').exitOverride()
 
   withHostOptions(member.command('list'), ['member list', 'member list --json'])
     .description("compare etcd's members with the nodes of the inventory")
-    .action(async (options: CommonOptions) => end(await (await import('./list.ts')).memberList(options)))
+    .action(async (options) => end(await (await import('./list.ts')).memberList(options)))
 
-  abortable(
-    withHostOptions(member.command('add'), ['member add node4', 'member add node4 node5', 'member add node4 --abort']),
-  )
+  withHostOptions(member.command('add'), ['member add node4', 'member add node4 node5', 'member add node4 --abort'])
     .description('add nodes of the inventory to the cluster, one at a time, first as learners')
     .argument('<nodes...>', 'names of new nodes in the inventory')
-    .action(async (names: string[], options: ChangeOptions & AbortOptions) =>
-      end(await (await import('./add.ts')).memberAdd(names, options)),
-    )
+    .option('--abort', abort)
+    .action(async (names, options) => end(await (await import('./add.ts')).memberAdd(names, options)))
 
-  abortable(
-    withHostOptions(member.command('remove'), [
-      'member remove node3',
-      'member remove node3 --yes',
-      'member remove 8e9e05c52164694d',
-      'member remove node3 --abort',
-    ]),
-  )
+  withHostOptions(member.command('remove'), [
+    'member remove node3',
+    'member remove node3 --yes',
+    'member remove 8e9e05c52164694d',
+    'member remove node3 --abort',
+  ])
     .description('remove a member permanently, also from the inventory; its data is renamed, not deleted')
     .argument('<node>', 'node of the inventory; for a member without one, its name in etcd or its ID')
+    .option('--abort', abort)
     .option('--no-snapshot', noSnapshot)
-    .action(async (name: string, options: OperationOptions) =>
-      end(await (await import('./remove.ts')).memberRemove(name, options)),
-    )
+    .action(async (name, options) => end(await (await import('./remove.ts')).memberRemove(name, options)))
 
-  abortable(
-    withHostOptions(member.command('replace'), ['member replace node2', 'member replace node2 --with 10.0.0.9']),
-  )
+  withHostOptions(member.command('replace'), ['member replace node2', 'member replace node2 --with 10.0.0.9'])
     .description('rebuild a member whose host or data was lost')
     .argument('<node>', 'the member')
+    .option('--abort', abort)
     .option('--with <address>', 'rebuild it on a new host at this address')
     .option('--no-snapshot', noSnapshot)
     .option('--allow-access-changes', 'before adopt --convert: accept that it admits other clients than the others do')
-    .action(async (name: string, options: ReplaceOptions & ConsentOptions) => {
+    .action(async (name, options) => {
       const { memberReplace } = await import('./replace.ts')
       end(
         await memberReplace(name, options, async (found) =>

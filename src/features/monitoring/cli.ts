@@ -1,8 +1,7 @@
-import type { Command } from 'commander'
+import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { basic, withFile } from '../../session/command-options.ts'
-import type { MonitoringOptions } from './command.ts'
 
 export function addMonitoring(root: Command, end: (code: ExitCode) => void): void {
   basic(root.command('monitoring'), [
@@ -13,7 +12,5 @@ export function addMonitoring(root: Command, end: (code: ExitCode) => void): voi
     .argument('[inventory]', 'inventory file')
     .requiredOption('--out <dir>', 'directory to write')
     .option('--dir <dir>', 'directory of these files on the machine of Prometheus (default: the same)')
-    .action(async (file: string | undefined, options: MonitoringOptions) =>
-      end(await (await import('./command.ts')).monitoring(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./command.ts')).monitoring(withFile(options, file))))
 }

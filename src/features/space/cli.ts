@@ -1,19 +1,17 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command } from '@commander-js/extra-typings'
 
-import type { SpaceOptions } from './command.ts'
-import { allowingDowntime, withFile, withHostOptions } from '../../session/command-options.ts'
+import { allowDowntime, withFile, withHostOptions } from '../../session/command-options.ts'
 
 export function addSpace(root: Command, end: (code: number) => void): void {
-  allowingDowntime(withHostOptions(root.command('space'), ['space', 'space inventory.ts --keys', 'space --reclaim']))
+  withHostOptions(root.command('space'), ['space', 'space inventory.ts --keys', 'space --reclaim'])
     .description('show the size and growth of the databases, or free space after "database space exceeded"')
     .argument('[inventory]', 'inventory file')
+    .option('--allow-downtime', allowDowntime)
     .option('--keys', 'also show the largest key prefixes, counted in a backup or a new snapshot')
     .addOption(
       new Option('--reclaim', 'compact, defragment one member at a time, and clear the alarm NOSPACE').conflicts(
         'keys',
       ),
     )
-    .action(async (file: string | undefined, options: SpaceOptions) =>
-      end(await (await import('./command.ts')).space(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./command.ts')).space(withFile(options, file))))
 }

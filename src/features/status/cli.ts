@@ -1,7 +1,6 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command } from '@commander-js/extra-typings'
 
 import { withHostOptions, withFile } from '../../session/command-options.ts'
-import type { WatchOptions } from './watch.ts'
 
 export function addStatus(root: Command, end: (code: number) => void): void {
   withHostOptions(root.command('status'), [
@@ -25,7 +24,7 @@ export function addStatus(root: Command, end: (code: number) => void): void {
     .addOption(
       new Option('--deep', 'also compare the data of the members; each one pauses meanwhile').conflicts('watch'),
     )
-    .action(async (files: string[], options: WatchOptions & { metrics?: true }) => {
+    .action(async (files, options) => {
       const { watch, ...others } = options
       const [file] = files
       if (files.length > 1) {

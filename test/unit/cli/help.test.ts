@@ -1,10 +1,10 @@
-import type { Command } from 'commander'
+import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { describe, expect, test } from 'vitest'
 import { program } from '../../../src/cli/program.ts'
 import { callable } from '../../../src/cli/unknown-command.ts'
 import { wholeName } from '../../../src/session/command-options.ts'
 
-function helpOf(command: Command): string {
+function helpOf(command: CommandUnknownOpts): string {
   let text = ''
   command.configureOutput({ writeOut: (part) => void (text += part) }).outputHelp()
   return text

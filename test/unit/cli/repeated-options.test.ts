@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { expect, test } from 'vitest'
 import { program } from '../../../src/cli/program.ts'
 import { isList } from '../../../src/cli/repeated-options.ts'
@@ -34,7 +34,7 @@ test.each([
 })
 
 test('every option whose help speaks of commas adds up', () => {
-  const options = below(program('0.0.0', () => {})).flatMap((command: Command) => command.options)
+  const options = below(program('0.0.0', () => {})).flatMap((command: CommandUnknownOpts) => command.options)
   const lists = options.filter(({ description }) => /\bcommas\b/.test(description))
   expect(lists.length).toBeGreaterThan(10)
   expect(lists.filter((option) => !isList(option)).map(({ flags }) => flags)).toEqual([])

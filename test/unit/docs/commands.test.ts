@@ -1,4 +1,4 @@
-import type { CommanderError } from 'commander'
+import type { CommanderError } from '@commander-js/extra-typings'
 import { describe, expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { releaseUrls } from '../../../src/binaries/release.ts'

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Command } from 'commander'
+import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { program } from '../../../src/cli/program.ts'
 import * as api from '../../../src/index.ts'
@@ -82,7 +82,7 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', {
 })
 
 /** Lists each way to call the program, such as `up -y`, `up --on VALUE` and `tls enable --mode=server`. */
-function usesOf(root: Command): string[] {
+function usesOf(root: CommandUnknownOpts): string[] {
   return below(root).flatMap((command) => {
     const uses = [...command.options.flatMap(optionUses), ...argumentUses(command)]
     const prefix = nameOf(command).slice(0, -command.name().length)
@@ -91,7 +91,13 @@ function usesOf(root: Command): string[] {
   })
 }
 
-function optionUses({ short, long, required, optional, argChoices = ['ANY'] }: Command['options'][number]): string[] {
+function optionUses({
+  short,
+  long,
+  required,
+  optional,
+  argChoices = ['ANY'],
+}: CommandUnknownOpts['options'][number]): string[] {
   return [short, long].flatMap((flag) => {
     if (flag === undefined) return []
     const withValue = required || optional ? [`${flag} VALUE`, ...argChoices.map((each) => `${flag}=${each}`)] : []
@@ -99,13 +105,13 @@ function optionUses({ short, long, required, optional, argChoices = ['ANY'] }: C
   })
 }
 
-function argumentUses({ registeredArguments: all }: Command): string[] {
+function argumentUses({ registeredArguments: all }: CommandUnknownOpts): string[] {
   const least = all.filter(({ required }) => required).length
   const most = all.some(({ variadic }) => variadic) ? 9 : all.length
   return Array.from({ length: most - least + 1 }, (_, more) => `with ${least + more} arguments`)
 }
 
-function requiredOf(root: Command): string[] {
+function requiredOf(root: CommandUnknownOpts): string[] {
   return below(root).flatMap((command) =>
     command.options.filter(({ mandatory }) => mandatory).map(({ long }) => `${nameOf(command)} ${long}`),
   )

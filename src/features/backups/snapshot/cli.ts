@@ -1,11 +1,7 @@
-import type { Command } from 'commander'
+import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../../base/errors.ts'
 import { helped, noSnapshot, withHostOptions } from '../../../session/command-options.ts'
-import type { CommonOptions } from '../../../session/options.ts'
-import type { RestoreOptions } from './restore.ts'
-import type { SnapshotTestOptions } from './test.ts'
-import type { SnapshotStatusOptions } from './status.ts'
 
 export function addSnapshot(root: Command, end: (code: ExitCode) => void): void {
   const snapshot = root.command('snapshot').description('save, verify and restore snapshots').exitOverride()
@@ -13,9 +9,7 @@ export function addSnapshot(root: Command, end: (code: ExitCode) => void): void 
   withHostOptions(snapshot.command('save'), ['snapshot save backup.db', 'snapshot save - | age -r KEY >etcd.age'])
     .description('save a snapshot of the healthiest member and verify it')
     .argument('<file>', 'local file to write, or - for stdout')
-    .action(async (file: string, options: CommonOptions) =>
-      end(await (await import('./save.ts')).snapshotSave(file, options)),
-    )
+    .action(async (file, options) => end(await (await import('./save.ts')).snapshotSave(file, options)))
 
   const copy = "accept a copy of a member's database (member/snap/db), which has no checksum"
   helped(snapshot.command('status'), ['snapshot status backup.db', 'snapshot status /backup/etcd.db --json'])
@@ -23,9 +17,7 @@ export function addSnapshot(root: Command, end: (code: ExitCode) => void): void 
     .argument('<file>', 'local snapshot file')
     .option('--skip-hash-check', copy)
     .option('--json', 'print one JSON object')
-    .action(async (file: string, options: SnapshotStatusOptions) =>
-      end(await (await import('./status.ts')).snapshotStatusOf(file, options)),
-    )
+    .action(async (file, options) => end(await (await import('./status.ts')).snapshotStatusOf(file, options)))
 
   withHostOptions(snapshot.command('test'), ['snapshot test backup.db', 'snapshot test --latest'])
     .description('restore a snapshot into a throwaway etcd on one host, and compare all keys and values')
@@ -33,9 +25,7 @@ export function addSnapshot(root: Command, end: (code: ExitCode) => void): void 
     .option('--latest', 'the newest backup on any host')
     .option('--cluster-id <id>', 'with --latest: choose the cluster, if there are backups of several')
     .option('--skip-hash-check', copy)
-    .action(async (file: string | undefined, options: SnapshotTestOptions) =>
-      end(await (await import('./test.ts')).snapshotTest(file, options)),
-    )
+    .action(async (file, options) => end(await (await import('./test.ts')).snapshotTest(file, options)))
 
   const restores = [
     'snapshot restore --replace backup.db',
@@ -53,7 +43,5 @@ export function addSnapshot(root: Command, end: (code: ExitCode) => void): void 
     .option('--skip-hash-check', copy)
     .option('--no-snapshot', `with --replace: ${noSnapshot}`)
     .option('--abort', 'cancel an unfinished --replace, if the old cluster still has its data')
-    .action(async (file: string | undefined, options: RestoreOptions) =>
-      end(await (await import('./restore.ts')).snapshotRestore(file, options)),
-    )
+    .action(async (file, options) => end(await (await import('./restore.ts')).snapshotRestore(file, options)))
 }

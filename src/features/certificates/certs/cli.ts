@@ -1,11 +1,6 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '../../../base/errors.ts'
-import { revocationReasons } from '../../../pki/revocation-reasons.ts'
-import type { ExportOptions } from './export.ts'
-import type { ImportOptions } from './import-ca.ts'
-import type { IssueOptions } from './issue.ts'
-import type { ListOptions } from './list.ts'
-import type { RevokeOptions } from './revoke.ts'
+import { revocationReasons, type RevocationReason } from '../../../pki/revocation-reasons.ts'
 import { acceptNewHostKeys, basic, verbose, withFile } from '../../../session/command-options.ts'
 
 export function addCerts(root: Command, end: (code: ExitCode) => void): void {
@@ -23,9 +18,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('-v, --verbose', verbose)
     .option('--accept-new-host-keys', acceptNewHostKeys)
     .option('--max-days <days>', 'exit with code 4 if a certificate in use expires within this number of days')
-    .action(async (file: string | undefined, options: ListOptions) =>
-      end(await (await import('./list.ts')).certsList(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./list.ts')).certsList(withFile(options, file))))
 
   basic(certs.command('issue'), [
     'certs issue apiserver --out /etc/kubernetes/pki/etcd-client',
@@ -38,9 +31,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('--san <names>', 'DNS names and IP addresses, separated by commas', commas)
     .option('--days <days>', 'days until it expires (default: tls.leafDays of the inventory)')
     .option('--out <dir>', 'directory for the files (default: ./NAME)')
-    .action(async (name: string, options: IssueOptions) =>
-      end(await (await import('./issue.ts')).certsIssue(name, options)),
-    )
+    .action(async (name, options) => end(await (await import('./issue.ts')).certsIssue(name, options)))
 
   basic(certs.command('export'), [
     'certs export apiserver --format secret | kubectl apply -n kube-system -f -',
@@ -52,24 +43,20 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('--out <path>', 'directory (pem, default ./NAME) or file (p12, default ./NAME.p12; secret, default stdout)')
     .option('--password-env <variable>', 'environment variable with the password of the PKCS#12 file')
     .option('--password-file <file>', 'file with this password; if neither option is given, the command asks for it')
-    .action(async (name: string, options: ExportOptions) =>
-      end(await (await import('./export.ts')).certsExport(name, options)),
-    )
+    .action(async (name, options) => end(await (await import('./export.ts')).certsExport(name, options)))
 
   basic(certs.command('revoke'), ['certs revoke backup --reason keyCompromise', 'certs revoke 5F2A…'])
     .description('revoke a certificate; members then reject it for new connections')
     .argument('<name-or-serial>', 'name of a client or member, or the serial number of one certificate')
     .addOption(
       new Option('--reason <reason>', 'reason in the revocation list')
-        .choices(Object.keys(revocationReasons))
-        .default('unspecified'),
+        .choices(Object.keys(revocationReasons) as RevocationReason[])
+        .default('unspecified' as const),
     )
     .option('--json', 'print JSON, one object in each line')
     .option('-v, --verbose', verbose)
     .option('--accept-new-host-keys', acceptNewHostKeys)
-    .action(async (what: string, options: RevokeOptions) =>
-      end(await (await import('./revoke.ts')).certsRevoke(what, options)),
-    )
+    .action(async (what, options) => end(await (await import('./revoke.ts')).certsRevoke(what, options)))
 
   basic(certs.command('import-ca'), [
     'certs import-ca --cert /etc/etcd/pki/ca.crt --key /etc/etcd/pki/ca.key',
@@ -86,9 +73,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
       '--passphrase-file <file>',
       'file with this passphrase; if neither option is given, the command asks for it if the key is encrypted',
     )
-    .action(async (file: string | undefined, options: ImportOptions) =>
-      end(await (await import('./import-ca.ts')).certsImportCa(withFile(options, file))),
-    )
+    .action(async (file, options) => end(await (await import('./import-ca.ts')).certsImportCa(withFile(options, file))))
 }
 
 function commas(text: string): string[] {

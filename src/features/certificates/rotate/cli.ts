@@ -1,4 +1,4 @@
-import { InvalidArgumentError, Option, type Command } from 'commander'
+import { InvalidArgumentError, Option, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../../base/errors.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
@@ -33,14 +33,14 @@ export function addRotateCerts(root: Command, end: (code: ExitCode) => void): vo
     .option('--abort', 'return to the old CA; possible until members trust only the new one')
     .addOption(new Option('--to <ca>', 'use the CA that was imported with certs import-ca').choices(['imported']))
     .option('--no-snapshot', 'save no snapshot before a CA rotation')
-    .action(async (file: string | undefined, options: RotateOptions) => {
+    .action(async (file, options) => {
       refuseWithoutCa(rotate, options)
       end(await (await import('./command.ts')).rotateCerts(withFile(options, file)))
     })
 }
 
 /** Rejects options of the CA rotation without `--ca`, and options of a renewal with it. */
-function refuseWithoutCa(command: Command, options: RotateOptions): void {
+function refuseWithoutCa(command: Pick<Command, 'error'>, options: RotateOptions): void {
   const { ca, only, ifExpiring } = options
   const ofCa = [
     options.continue === true ? '--continue' : undefined,
