@@ -3,6 +3,11 @@ export const exitCode = { done: 0, failed: 1, usage: 2, refused: 3, differs: 4, 
 export type ExitCode = (typeof exitCode)[keyof typeof exitCode]
 
 export interface ErrorFacts {
+  /**
+   * Names the condition for scripts, in kebab-case, such as `quorum-at-risk`. It never changes, and has an entry in docs/troubleshooting.md.
+   * Default: the name of the exit code.
+   */
+  code?: string | undefined
   /** The problem, in one line. */
   message: string
   /** The node or host with the problem. */
@@ -17,8 +22,13 @@ export interface ErrorFacts {
   cause?: unknown
 }
 
+/** What has happened, for a function that adds the other facts. */
+export type Headline = Pick<ErrorFacts, 'code' | 'message'>
+
 /** An error in the output of `--json`. */
 export interface ErrorJson extends Omit<ErrorFacts, 'cause' | 'next'> {
+  /** Never changes, unlike the message. docs/troubleshooting.md lists all codes. */
+  code: string
   next?: string[] | undefined
   exitCode: ExitCode
   /** The single problems, if there are several. */
@@ -29,6 +39,7 @@ export interface ErrorJson extends Omit<ErrorFacts, 'cause' | 'next'> {
 
 /** An expected error. Its facts are fields, so that no code parses messages and one file composes the text. */
 export class DeployError extends Error {
+  readonly code: string
   readonly host: string | undefined
   readonly tried: string | undefined
   readonly answered: string | undefined
@@ -43,6 +54,8 @@ export class DeployError extends Error {
     this.answered = facts.answered
     this.next = facts.next === undefined ? [] : [facts.next].flat()
     this.exitCode = facts.exitCode ?? exitCode.failed
+    // An error that is made from another one may have another exit code, so a general code is not taken over.
+    this.code = specificCode(facts) ?? generalCode(this.exitCode)
   }
 }
 
@@ -61,6 +74,8 @@ export class HostSilent extends DeployError {}
 
 /** Several problems that are reported together, for example those of an inventory. `refused` takes precedence over other exit codes. */
 export class DeployErrors extends Error {
+  /** The code of the problems, if all have the same. */
+  readonly code: string
   readonly problems: DeployError[]
   readonly exitCode: ExitCode
 
@@ -70,6 +85,8 @@ export class DeployErrors extends Error {
     this.problems = problems
     const codes = problems.map((problem) => problem.exitCode)
     this.exitCode = codes.includes(exitCode.refused) ? exitCode.refused : (codes[0] ?? exitCode.failed)
+    const [code, ...others] = new Set(problems.map((problem) => problem.code))
+    this.code = code !== undefined && others.length === 0 ? code : generalCode(this.exitCode)
   }
 }
 
@@ -77,4 +94,13 @@ export class DeployErrors extends Error {
 export function combineErrors(errors: readonly DeployError[], message: string): DeployError | DeployErrors {
   const [first] = errors
   return errors.length === 1 && first !== undefined ? first : new DeployErrors(message, [...errors])
+}
+
+/** Returns the code, unless it only repeats the exit code. */
+export function specificCode({ code }: Pick<ErrorFacts, 'code'>): string | undefined {
+  return code === undefined || Object.hasOwn(exitCode, code) ? undefined : code
+}
+
+function generalCode(exit: ExitCode): string {
+  return Object.entries(exitCode).find(([, value]) => value === exit)?.[0] ?? 'failed'
 }

@@ -12,6 +12,7 @@ export async function checkVersion(path: string, name: string, version: string):
   const found = bytes.includes(version) ? (goVersion(bytes, version) ?? version) : undefined
   if (found === version) return
   throw new DeployError({
+    code: 'wrong-version',
     message: `${name} is not etcd ${version}, the wanted version`,
     tried: `look for its version in ${path}`,
     answered: found === undefined ? `the file does not contain ${version}` : `the file is of etcd ${found}`,

@@ -1,12 +1,14 @@
 import type { Dispatcher } from 'undici'
 
-import { DeployError } from '../base/errors.ts'
+import { DeployError, type Headline } from '../base/errors.ts'
 
 export function badAnswer(url: string, answer: Dispatcher.ResponseData, detail: string): DeployError {
   const status = answer.statusCode
   const type = answer.headers['content-type']
+  const { code = 'download-failed', message } = meaning(status)
   return new DeployError({
-    message: `${fileOf(url)} could not be downloaded: ${meaning(status)}`,
+    code,
+    message: `${fileOf(url)} could not be downloaded: ${message}`,
     tried: `GET ${shownUrl(url)}`,
     answered: [`status ${status}${typeof type === 'string' ? `, ${type}` : ''}`, detail.slice(0, 300)].join('\n'),
     next: [...(fileOf(url) === 'SHA256SUMS' && isAbsent(status) ? [sumInInventory] : []), ...nextAfter(status)],
@@ -17,6 +19,7 @@ export function badAnswer(url: string, answer: Dispatcher.ResponseData, detail: 
 export function noAnswer(url: string, cause: unknown): DeployError {
   const error = rootOf(cause)
   return new DeployError({
+    code: isAboutCertificates(error) ? 'download-untrusted' : 'download-failed',
     message: `${fileOf(url)} could not be downloaded`,
     tried: `GET ${shownUrl(url)}${proxyOf(url)}`,
     answered: typeof error === 'string' ? error : [error.code, error.message].filter(Boolean).join(': '),
@@ -52,14 +55,14 @@ function isAbsent(status: number): boolean {
   return status === 404 || status === 410
 }
 
-function meaning(status: number): string {
-  if (isAbsent(status)) return 'there is no such file'
-  if (status === 407) return 'the proxy requires a login'
-  if (status === 401 || status === 403) return 'the server refused access'
-  if (status >= 300 && status < 400) return 'the redirect is invalid'
-  if (status >= 500) return 'the server failed'
-  if (status === 200) return 'the answer is not a gzip archive'
-  return `the server answered ${status}`
+function meaning(status: number): Headline {
+  if (isAbsent(status)) return { code: 'download-not-found', message: 'there is no such file' }
+  if (status === 407) return { code: 'proxy-login-needed', message: 'the proxy requires a login' }
+  if (status === 401 || status === 403) return { message: 'the server refused access' }
+  if (status >= 300 && status < 400) return { message: 'the redirect is invalid' }
+  if (status >= 500) return { message: 'the server failed' }
+  if (status === 200) return { code: 'download-not-archive', message: 'the answer is not a gzip archive' }
+  return { message: `the server answered ${status}` }
 }
 
 function nextAfter(status: number): string[] {

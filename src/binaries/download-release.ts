@@ -27,6 +27,7 @@ export async function downloadRelease(
       for (const { sum, from } of wanted) {
         if (sha256 === sum) continue
         throw new DeployError({
+          code: 'checksum-mismatch',
           message: `the downloaded ${file} is not the file that ${from} names`,
           tried: `download ${web.shown(urls.tarball)} and compare its SHA-256`,
           answered: `${sha256} (${size} bytes), expected ${sum}`,

@@ -17,6 +17,7 @@ export async function checkElf(path: string, name: string, arch: Architecture): 
   const found = builtFor(header)
   if (found === arch) return
   throw new DeployError({
+    code: 'wrong-architecture',
     message: `${name} is ${found === undefined ? 'not a 64-bit Linux program' : `built for ${found}`}; these hosts are ${arch}`,
     tried: `read the ELF header of ${path}`,
     answered: `first bytes: ${header.toString('hex').replace(/(..)(?=.)/g, '$1 ') || 'none, the file is empty'}`,

@@ -27,6 +27,7 @@ export async function fromTarball(
   const sha256 = await sha256Of(path, signal)
   if (wanted !== undefined && sha256 !== wanted)
     throw new DeployError({
+      code: 'checksum-mismatch',
       message: `${path} is not the file that the inventory's sha256 names`,
       tried: `sha256 of ${path}`,
       answered: sha256,

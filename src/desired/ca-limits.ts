@@ -55,13 +55,14 @@ export function namesLeftOut({ nodes }: Pick<Cluster, 'nodes'>, ca: Certificate)
   return forbiddenBy(ca, usual).flatMap(({ forbidden = [] }) => forbidden)
 }
 
-function caRefusal(message: string, code: ExitCode = exitCode.refused): DeployError {
+function caRefusal(message: string, exit: ExitCode = exitCode.refused): DeployError {
   return new DeployError({
+    code: 'ca-unfit',
     message,
     next: [
       'use a CA that allows it, best one that is only for etcd',
       'or let etcd-deploy create a CA: up does so for a new cluster, rotate-certs --ca for a running one',
     ],
-    exitCode: code,
+    exitCode: exit,
   })
 }

@@ -1,4 +1,4 @@
-import { DeployError, combineErrors, refusedError } from '../base/errors.ts'
+import { DeployError, combineErrors, refusedError, type Headline } from '../base/errors.ts'
 import { backdated } from '../pki/backdated.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import type { IssueTimes } from '../pki/leaf.ts'
@@ -35,7 +35,7 @@ export function refuseWrongClock(seen: ObservedState, days: number): void {
     const way = least > 0 ? `${durationText(least)} behind` : `${durationText(-most)} ahead of`
     const whose = right.length === 1 ? `the clock of ${right[0]?.name}` : 'the clocks of the hosts'
     throw wrongClock(
-      `the controller's clock is ${way} ${whose}`,
+      { code: 'controller-clock-wrong', message: `the controller's clock is ${way} ${whose}` },
       'synchronise the clock of this machine, or those of the hosts if it is right',
     )
   }
@@ -44,7 +44,10 @@ export function refuseWrongClock(seen: ObservedState, days: number): void {
   if (first === undefined) return
   const others = ahead.length === 1 ? '' : ` (and so are those of ${names(ahead.slice(1))})`
   throw wrongClock(
-    `the clock of ${first.name} is ${durationText(first.least)} ahead of the controller's and of the other hosts'${others}`,
+    {
+      code: 'host-clock-ahead',
+      message: `the clock of ${first.name} is ${durationText(first.least)} ahead of the controller's and of the other hosts'${others}`,
+    },
     `synchronise the clock of ${names(ahead)}`,
   )
 }
@@ -92,9 +95,9 @@ function names(hosts: readonly Offset[]): string {
   return hosts.map(({ name }) => name).join(', ')
 }
 
-export function wrongClock(message: string, next: string): DeployError {
+export function wrongClock(headline: Headline, next: string): DeployError {
   return refusedError({
-    message,
+    ...headline,
     tried: 'compare the clocks before certificates are issued',
     answered: 'no certificate was issued, as members could reject it',
     next: [`${next} (chrony, systemd-timesyncd)`, 'then run the same command again'],

@@ -113,8 +113,8 @@ async function applyToHost<S>(applier: Applier, name: string, changes: Numbered<
 function factsOf(error: unknown, name: string, what: string): ErrorFacts {
   if (!(error instanceof DeployError))
     return { message: error instanceof Error ? error.message : String(error), host: name, tried: what, cause: error }
-  const { message, host = name, tried = what, answered, next, exitCode } = error
-  return { message, host, tried, answered, next, exitCode }
+  const { code, message, host = name, tried = what, answered, next, exitCode } = error
+  return { code, message, host, tried, answered, next, exitCode }
 }
 
 function facts<S>({ host, what, why, takesDown }: Change<S>) {

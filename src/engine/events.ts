@@ -30,7 +30,7 @@ export type RunEvent =
   /** Work on the controller: a download, certificates. */
   | { type: 'task-begin'; id: string; what: string }
   | { type: 'task-end'; id: string; what: string; outcome: 'done' | 'failed'; durationMs: number }
-  | { type: 'warning'; message: string; host?: string | undefined; next?: string[] }
+  | { type: 'warning'; code?: string | undefined; message: string; host?: string | undefined; next?: string[] }
   /** `lines`, such as a table, are printed below the message at once, with their spaces. */
   | { type: 'note'; message: string; diff?: string; lines?: string[] }
   | { type: 'command'; host: string; what: string; durationMs: number; code: number | undefined }

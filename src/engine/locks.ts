@@ -18,6 +18,7 @@ export class AnotherRun extends DeployError {
 
   constructor(host: string, holder: string) {
     super({
+      code: 'cluster-locked',
       message: 'another run is changing this cluster',
       host,
       tried: 'take the lock',

@@ -3,6 +3,8 @@ import { dirname } from 'node:path/posix'
 import { missingDataMessage } from './unit.ts'
 
 export interface Diagnosis {
+  /** The code of the error, for the common causes. */
+  code?: string | undefined
   reason: string
   next: string
 }
@@ -14,8 +16,8 @@ export interface Diagnosis {
 export function diagnose(journal: string, member: FailedMember): Diagnosis | undefined {
   const found = table.find(({ pattern }) => pattern.test(journal))
   if (found === undefined) return undefined
-  const { pattern, reason, next } = found
-  return { reason, next: typeof next === 'string' ? next : next(member, pattern.exec(journal) ?? []) }
+  const { pattern, code, reason, next } = found
+  return { code, reason, next: typeof next === 'string' ? next : next(member, pattern.exec(journal) ?? []) }
 }
 
 /** The rule is for the directory, because trust in single files can end with the next upgrade. fapolicyd denies in its rules from 90 on. */
@@ -31,6 +33,7 @@ export interface FailedMember {
 
 interface Entry {
   pattern: RegExp
+  code?: string
   reason: string
   /** `match`: the part of the log that the pattern has found, then its groups. */
   next: string | ((member: FailedMember, match: readonly string[]) => string)
@@ -46,11 +49,13 @@ function replaceIt({ name, canBeReplaced }: FailedMember): string {
 const table: Entry[] = [
   {
     pattern: new RegExp(missingDataMessage),
+    code: 'data-missing',
     reason: 'the member was ready before, but its data is gone',
     next: (member) => `mount the missing file system. If the data is lost, ${replaceIt(member)}`,
   },
   {
     pattern: /oom-kill|killed by the OOM killer/,
+    code: 'out-of-memory',
     reason: 'the kernel killed etcd, because the host had no free memory',
     next: 'stop other programs on the host, or give it more memory: etcd needs more than the size of its database',
   },
@@ -95,16 +100,19 @@ const table: Entry[] = [
   {
     pattern:
       /Page expected to be|page \d+ already freed|failed to get all reachable pages|invalid database|checksum error|file size too small|crc mismatch|unexpected fault address/,
+    code: 'data-damaged',
     reason: 'its data is damaged',
     next: replaceIt,
   },
   {
     pattern: /tocommit\(\d+\) is out of range/,
+    code: 'data-damaged',
     reason: 'its data is too old, for example from a backup or a snapshot of its virtual machine',
     next: replaceIt,
   },
   {
     pattern: /failed to (find|recover).*(database snapshot|backend)|database snapshot file/i,
+    code: 'data-damaged',
     reason: 'a part of its data is missing',
     next: replaceIt,
   },
@@ -135,27 +143,32 @@ const table: Entry[] = [
   },
   {
     pattern: /address already in use/,
+    code: 'port-in-use',
     reason: 'a port is in use by another program',
     next: 'find it with `ss -ltnp` on the host, and stop it or choose other ports in the inventory',
   },
   {
     pattern: /cannot assign requested address/,
+    code: 'address-missing',
     reason: 'the host does not have the address that etcd must listen on',
     next: 'compare `ip address` on the host with the inventory; set peer.listen and client.listen if they differ',
   },
   {
     pattern: /no space left on device/i,
+    code: 'disk-full',
     reason: 'the disk is full',
     next: 'free space on the file system of the data directory (`df -h`)',
   },
   {
     pattern: /(\/\S+): read-only file system/i,
+    code: 'disk-read-only',
     reason: 'etcd cannot write, because a file system is read-only for it',
     next: (_, [, path]) =>
       `see findmnt -T ${path} on the host: a file system with "ro" was mounted so, or its disk fails (dmesg). Without "ro", the path is outside the directories that the unit lets etcd write to`,
   },
   {
     pattern: /(?:(\/\S+): )?permission denied/i,
+    code: 'permission-denied',
     reason: 'etcd may not read or write one of its files',
     next: (_, [, path]) =>
       `${path === undefined ? 'find the file in the journal' : `see with namei -l ${path} which directory or file the user of etcd may not use, and change its owner`}; etcd-deploy up corrects the files that it manages`,
@@ -163,33 +176,39 @@ const table: Entry[] = [
   {
     pattern:
       /member count is unequal|cluster ID mismatch|member .* has already been bootstrapped|unmatched member while checking PeerURLs/i,
+    code: 'cluster-mismatch',
     reason: "the data is another cluster's, or the cluster has other URLs for this member",
     next: 'compare `etcdctl member list` with the inventory; move data of another cluster away first',
   },
   {
     pattern: /certificate has expired or is not yet valid|x509: certificate has expired/i,
+    code: 'certificate-expired',
     reason: 'a certificate has expired or is not valid yet',
     next: "compare the hosts' clocks; renew with etcd-deploy rotate-certs",
   },
   {
     pattern:
       /x509: certificate (is valid for|signed by unknown authority)|bad certificate|doesn't contain any IP SANs|private key does not match|failed to verify certificate/i,
+    code: 'certificate-mismatch',
     reason: 'a certificate does not match: another CA, another key, or an address that it does not contain',
     next: 'compare the certificates on the hosts with `etcd-deploy plan`; the journal line names the peer',
   },
   {
     pattern: /clock difference against peer|the clock difference/i,
+    code: 'clocks-differ',
     reason: "the hosts' clocks differ",
     next: 'synchronise the clocks (chrony or systemd-timesyncd) on all hosts',
   },
   {
     pattern: /exec format error/i,
+    code: 'wrong-architecture',
     reason: 'the binary is for another architecture',
     next: 'check binaries in the inventory for this host’s architecture',
   },
   {
     pattern:
       /error verifying flags|invalid auth options|failed to verify flags|open sink|flag provided but not defined|conflicting environment variable|invalid value .* for (flag|ETCD)|expected value|--\S+ (should|must|is not)|error setting/i,
+    code: 'setting-rejected',
     reason: 'etcd does not accept a setting',
     next: 'the journal line names it; correct settings in the inventory',
   },
@@ -206,6 +225,7 @@ const table: Entry[] = [
   {
     pattern:
       /connection refused|i\/o timeout|no route to host|waiting for .* peers|dial tcp|prober detected unhealthy status|connect: /i,
+    code: 'peers-unreachable',
     reason: 'it does not reach its peers, or they do not reach it',
     next: 'check that the peer port is open between all members, in both directions, and that the other members have started',
   },

@@ -31,6 +31,7 @@ function haveSameKey({ hostKeys = [] }: Host, other: Host): boolean {
 
 function clone(host: string, original: string, hasSameId: boolean): Warning {
   return {
+    code: 'host-cloned',
     message: `${host} is a clone of ${original}: both have the same SSH host key, so one host can pose as the other`,
     next: [
       `as root on ${host}: rm /etc/ssh/ssh_host_*_key*; ssh-keygen -A; systemctl reload sshd`,

@@ -89,8 +89,8 @@ export function jumpRoutes<C extends Connected, Way>(transport: Transport<C, Way
 }
 
 /** If a jump host is silent, nothing is known about the hosts behind it. */
-function ofJumpHost({ message, host, tried, answered, next, exitCode }: HostSilent): DeployError {
-  return new DeployError({ message, host, tried, answered, next, exitCode })
+function ofJumpHost({ code, message, host, tried, answered, next, exitCode }: HostSilent): DeployError {
+  return new DeployError({ code, message, host, tried, answered, next, exitCode })
 }
 
 /** A connection to a jump host. */

@@ -15,6 +15,7 @@ export function noneAnswered(node: string, failures: readonly Failure[]): Deploy
   const isSilent = failures.every(({ error }) => error instanceof HostSilent && error.host === node)
   return new (isSilent ? HostSilent : DeployError)({
     host: node,
+    code: 'ssh-unreachable',
     message: `cannot be reached at any of its addresses: ${failures.map(({ target }) => target.host).join(', ')}`,
     tried: `SSH to ${failures.map(({ target }) => placeOf(target)).join(' and ')}`,
     answered: failures.map((failure) => reason(node, failure)).join('\n'),
@@ -29,6 +30,7 @@ function withOthers(node: string, refused: Failure, failures: readonly Failure[]
   const others = failures.filter((failure) => failure !== refused)
   return new DeployError({
     host: error.host ?? node,
+    code: error.code,
     message: error.message,
     tried: error.tried,
     answered: [error.answered ?? [], others.map((other) => reason(node, other))].flat(2).join('\n'),

@@ -30,6 +30,7 @@ export function checkForeignTraces(cluster: Cluster, name: NodeName, host: Reach
   if (unit.kind !== 'foreign' && !isElsewhere) return []
   const whose = unit.kind === 'absent' ? undefined : unit.cluster
   return refusalOn(name, {
+    code: 'foreign-unit',
     message:
       whose === undefined
         ? `the unit ${cluster.service.name}.service already exists and was not created by etcd-deploy`
@@ -47,6 +48,7 @@ function renamedService(cluster: Cluster, host: NodeName, on: ReachedHost): Prob
   if (on.formerUnit === undefined || !isOurs('settings') || isOurs('unit')) return []
   const current = /([^/]+)\.service$/.exec(on.formerUnit)?.[1] ?? on.formerUnit
   return refusalOn(host, {
+    code: 'service-name-changed',
     message: `the member of cluster ${cluster.name} is ${current}.service on this host, but the inventory sets service.name to ${cluster.service.name}`,
     tried: `look for the unit that uses ${at.env}`,
     next: `restore the name in the inventory: service: { name: '${current}' }; a member that was set up keeps its service name`,

@@ -49,6 +49,7 @@ export function targetProblems(cluster: Cluster, seen: ObservedState, targets: R
 /** Several members have the same name, so only an ID identifies one of them. */
 export function namesakes(name: string, members: readonly MemberEntry[]): DeployError {
   return refusedError({
+    code: 'duplicate-member-name',
     message: `etcd has ${members.length} members named ${name}`,
     tried: "read etcd's list of members",
     answered: listed(members),
@@ -73,6 +74,7 @@ export function wrongHostProblems(cluster: Cluster, seen: ObservedState, joins?:
       {
         error: new InventoryMistake({
           place: placeOf(cluster, node),
+          code: 'host-of-another',
           message: `the host that answers has the member ${found}, not ${node.name}`,
           host: node.name,
           tried: `read the settings of the member at ${node.ssh.host}`,
@@ -106,6 +108,7 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], s
     return new InventoryMistake({
       ...facts,
       place: placeOf(cluster, node, 'ssh'),
+      code: 'host-of-another',
       message: `SSH for ${name} leads to the host of another member, ${reported.name || reported.id}`,
       next: `correct ssh.host of ${name}, or its address`,
     })
@@ -115,6 +118,7 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], s
   return new InventoryMistake({
     ...facts,
     place: placeOf(cluster, node),
+    code: 'address-of-another',
     message: `the name ${name} and the address ${peer.address} belong to two members`,
     next: [
       `correct the address of ${name}: etcd has it at ${hostOf(url)}`,
@@ -126,6 +130,7 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], s
 /** etcd starts with the member ID in its data, and gives that member the name and the client URL of this host. */
 function copied({ service }: Cluster, name: NodeName, owner: NodeName) {
   return {
+    code: 'data-copied',
     message: `${name} has a copy of ${owner}'s data, and runs as that member`,
     next: [
       `etcd-deploy exec --sudo --on ${name} -- systemctl stop ${service.name}`,

@@ -14,6 +14,7 @@ export function checkOtherEtcd(cluster: Cluster, node: Node, on: ReachedHost): P
     const held = [...ports, ...data]
     if (held.length === 0) return []
     return refusalOn(node.name, {
+      code: 'foreign-etcd',
       message: `another etcd runs here, ${nameOf(other)}, and uses ${held.join(', ')}`,
       tried: 'look for processes that are called etcd or use our data directory',
       next: [

@@ -35,6 +35,7 @@ export function vacantHostProblem(cluster: Cluster, { node, member }: VacantHost
   return {
     error: new InventoryMistake({
       place: placeOf(cluster, node),
+      code: 'host-without-data',
       message: `the host that answers has no data of ${name}: etcd has this member at ${member.peerUrls.join(', ')}`,
       host: name,
       tried: "compare etcd's members with the inventory",

@@ -1,4 +1,4 @@
-import { refusedError } from '../base/errors.ts'
+import { refusedError, type ErrorFacts } from '../base/errors.ts'
 import { lstatSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { quoteIfNeeded } from '../base/quote.ts'
@@ -11,12 +11,7 @@ export function refuseUnsafe(root: string, cluster: string): void {
   if (problem) throw refusedError(problem)
 }
 
-interface Problem {
-  message: string
-  next: string
-}
-
-function problemBelow(path: string, root: string): Problem | undefined {
+function problemBelow(path: string, root: string): ErrorFacts | undefined {
   const problem = problemOf(path, root)
   if (problem) return problem
   for (const entry of unlessGone(() => readdirSync(path), 'ENOENT', 'ENOTDIR') ?? []) {
@@ -26,7 +21,7 @@ function problemBelow(path: string, root: string): Problem | undefined {
   return undefined
 }
 
-function problemOf(path: string, root: string): Problem | undefined {
+function problemOf(path: string, root: string): ErrorFacts | undefined {
   // It was deleted after it was listed: a temporary directory of another run.
   const seen = unlessGone(() => lstatSync(path), 'ENOENT')
   if (seen === undefined) return undefined
@@ -49,7 +44,11 @@ function problemOf(path: string, root: string): Problem | undefined {
   }
   if ((seen.mode & 0o077) === 0) return undefined
   const mode = (seen.mode & 0o777).toString(8).padStart(4, '0')
-  return { message: `${path} is open to other users (mode ${mode})`, next: `chmod -R go-rwx ${quoteIfNeeded(root)}` }
+  return {
+    code: 'pki-exposed',
+    message: `${path} is open to other users (mode ${mode})`,
+    next: `chmod -R go-rwx ${quoteIfNeeded(root)}`,
+  }
 }
 
 function unlessGone<T>(look: () => T, ...codes: string[]): T | undefined {

@@ -1,13 +1,15 @@
-import { usageError, type DeployError } from '../base/errors.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
 import type { Secret } from '../base/secret.ts'
 
 /** An error without a cause, because nothing about a key or its passphrase may get into a log. */
 export function wrongPassphrase(passphrase: Secret, reason: string): DeployError {
-  return usageError(
-    `${passphrase.reveal() === '' ? 'empty' : 'wrong'} passphrase: ${reason}`,
+  return new DeployError({
+    code: 'passphrase-wrong',
+    message: `${passphrase.reveal() === '' ? 'empty' : 'wrong'} passphrase: ${reason}`,
     // Editors and the clipboard add these, but a passphrase may also have them.
-    /^\s|\s$/.test(passphrase.reveal())
+    next: /^\s|\s$/.test(passphrase.reveal())
       ? 'the passphrase begins or ends with a space, a tab or an empty line: delete it, unless it belongs to the passphrase'
       : [],
-  )
+    exitCode: exitCode.usage,
+  })
 }

@@ -128,6 +128,7 @@ function hasNotPublished(name: NodeName, seen: ObservedState): boolean {
 
 function otherAccount({ paths, service }: HostCluster, name: NodeName, { user, group }: DataOwner): Problem[] {
   return refusalOn(name, {
+    code: 'service-user-changed',
     message: `the member runs as ${user}:${group}, but the inventory sets ${service.user}:${service.group}`,
     tried: `look at ${paths.data}/member`,
     next: [
@@ -173,6 +174,7 @@ function tokenOn(cluster: Cluster, host: ReachedHost): string | undefined {
 
 function otherCluster(host: NodeName, found: string, wanted: string): Problem[] {
   return refusalOn(host, {
+    code: 'other-cluster',
     message: `${found}, but this cluster has ID ${wanted}`,
     tried: 'compare the cluster IDs recorded on hosts and in pki/ with the running members',
     next: [
@@ -185,6 +187,7 @@ function otherCluster(host: NodeName, found: string, wanted: string): Problem[] 
 function handBuilt(cluster: Cluster, name: NodeName): Problem[] {
   const { data } = clusterOn(cluster, name).paths
   return refusalOn(name, {
+    code: 'foreign-data',
     message: `${data} holds the data of a member that etcd-deploy did not create`,
     tried: `look into ${data}`,
     next: [

@@ -56,6 +56,7 @@ function notYetValid(
     .slice(0, 1)
     .map(({ of, certificate }) =>
       errorOn(host, {
+        code: 'certificate-not-yet-valid',
         message: `by the host's clock, ${of} is not valid yet: connections would fail`,
         tried: 'compare the clock with the certificates',
         answered: `clock ${new Date(hostMs).toISOString()}, valid from ${certificate.notBefore.toISOString()}`,
@@ -74,6 +75,7 @@ export function checkRevoked(cluster: Cluster, store: PkiStore | undefined, on?:
   if (leaves.length === 0) return []
   const which = new Set(leaves.map(({ name, kind }) => `${name} (${kind})`))
   return refusal({
+    code: 'certificates-revoked',
     message: `members have revoked certificates, so the other members refuse their connections: ${[...which].join(', ')}`,
     next: 'etcd-deploy rotate-certs',
   })
@@ -92,6 +94,7 @@ function due(cluster: Cluster, store: PkiStore, now: Date): Problem[] {
   const end = first?.certificate.notAfter.toISOString().slice(0, 10)
   const which = soon.map(({ name, kind }) => `${name} (${kind})`).join(', ')
   const error = new DeployError({
+    code: 'certificates-expiring',
     message: `certificates expire soon, the first on ${end}: ${which}`,
     next: 'etcd-deploy rotate-certs',
   })

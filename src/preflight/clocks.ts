@@ -21,6 +21,7 @@ export function clockProblems(seen: ObservedState): Problem[] {
   const way = isBehind ? 'behind' : isAhead ? 'ahead of' : 'away from'
   return [
     warningOn(one.name, {
+      code: 'clocks-differ',
       message: `its clock is at least ${durationText(least)} ${way} that of ${others.map(({ name }) => name).join(', ')}`,
       tried: 'compare the clocks',
       next: 'synchronise the clocks (chrony, systemd-timesyncd); certificates and leases depend on them',
@@ -36,6 +37,7 @@ function controllerProblems(hosts: readonly Offset[]): Problem[] {
   if (hosts.length === 0 || Math.max(behind, ahead) < harmlessMs) return []
   const way = behind > ahead ? `${durationText(behind)} behind` : `${durationText(ahead)} ahead of`
   const error = new DeployError({
+    code: 'controller-clock-wrong',
     message: `the controller's clock is at least ${way} the clocks of the hosts`,
     next: 'synchronise the clocks (chrony, systemd-timesyncd); certificates depend on them',
   })

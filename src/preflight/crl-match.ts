@@ -27,7 +27,7 @@ export async function checkCrlMatch(
       otherPki(
         cluster,
         host,
-        `${store.folder} is an older copy: it lacks a revocation that this host has`,
+        { code: 'pki-outdated', message: `${store.folder} is an older copy: it lacks a revocation that this host has` },
         `the copy that revoked serial ${serial}`,
       ),
     )

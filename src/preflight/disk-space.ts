@@ -16,6 +16,7 @@ export function spaceProblems(
     const problems: Problem[] = []
     if (freeKiB < neededMiB(on) * 1024) {
       const facts = {
+        code: 'disk-full',
         message: `${Math.round(freeKiB / 1024)} MiB are free for ${path}; at least ${neededMiB(on)} are needed`,
         tried: `df ${path}`,
         next: [
@@ -30,6 +31,7 @@ export function spaceProblems(
     if (networkFileSystems.has(fileSystem)) {
       problems.push(
         warningOn(name, {
+          code: 'disk-not-local',
           message: `${path} is on ${fileSystem}: etcd needs a local disk that honours fsync`,
           tried: `stat -f ${path}`,
         }),
@@ -51,6 +53,7 @@ function binarySpace(host: NodeName, path: string, freeKiB: number): Problem[] {
   if (freeKiB >= binariesMiB * 1024) return []
   return [
     errorOn(host, {
+      code: 'disk-full',
       message: `${Math.round(freeKiB / 1024)} MiB are free for ${path}; the binaries of etcd need ${binariesMiB}`,
       tried: `df ${path}`,
       next: 'free space, or set paths.bin to a directory on a larger disk',

@@ -43,6 +43,7 @@ export function endedWarning(cluster: Cluster, member: EndedMember, state: Activ
   const place = name === peer.address ? name : `${name} (${peer.address})`
   if (member.gone === true) return goneWarning(cluster, member, place, state)
   return new EndedMemberWarning(member, {
+    code: 'ended-member-runs',
     message: `${place} ${state}: it was a member of the cluster that ended on ${closedAt.slice(0, 10)}, and accepts writes from clients that use its address`,
     next: [
       `on that host, as root: ${disableOwn(cluster)}`,
@@ -67,6 +68,7 @@ function goneWarning({ nodes }: Cluster, member: EndedMember, place: string, sta
   const danger =
     state === 'still runs' ? 'with others, it can form that cluster again' : 'it serves clients that use its address'
   return new EndedMemberWarning(member, {
+    code: 'gone-host-is-back',
     message: `${place} is back with the data of ${old}: ${danger}`,
     next: `stop it and rename its data: ${remove}`,
   })
@@ -78,6 +80,7 @@ export function checkEndedMembers(seen: ObservedState, store: PkiStore | undefin
     const ended = store === undefined || formed === undefined ? undefined : endedCluster(store, formed.clusterId)
     if (ended === undefined) return []
     return refusalOn(host, {
+      code: 'ended-member-remains',
       message: `this host still has its member of the cluster that ended on ${ended.closedAt.slice(0, 10)}`,
       tried: 'compare the cluster IDs recorded on the host and in pki/',
       next: [

@@ -17,6 +17,7 @@ export function authProblems(cluster: Cluster, seen: ObservedState): Problem[] {
   const [host, { etcd }] = refusing
   return [
     errorOn(host, {
+      code: 'auth-without-certificate',
       message:
         mode === 'mutual'
           ? "etcd's auth is on, but etcd ignores the user root in the certificate of etcd-deploy (tls.clientCertAuth is false)"

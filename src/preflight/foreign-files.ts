@@ -59,6 +59,7 @@ function ofOtherCluster(
 function notCreatedByUs(host: NodeName, paths: string[], setting: 'paths.bin' | 'paths.config'): Problem[] {
   const [first = ''] = paths
   return refusalOn(host, {
+    code: 'foreign-file',
     message: `${first} already exists and was not created by etcd-deploy`,
     tried: 'look for signs of etcd-deploy beside it',
     answered: paths.slice(0, 10).join(', '),

@@ -21,6 +21,7 @@ export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, se
   const names = missing.map(({ name }) => name)
   return [
     warningOn(names.join(', '), {
+      code: 'member-not-in-inventory',
       message: `the inventory lacks this member (${missing.map(({ peer }) => peer.address).join(', ')}), but the others have no quorum and wait for it`,
       tried: 'compare the inventory with the members in pki/',
       next: ['add it to the inventory again, and start it', recoverAdvice(names)],

@@ -1,3 +1,4 @@
+import type { Headline } from '../base/errors.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { refuseStep } from '../etcd/upgrade-rules.ts'
 import { formerPeerUrl, peerUrl } from '../etcd/urls.ts'
@@ -83,7 +84,11 @@ export function versionProblems(cluster: Cluster, seen: ObservedState, { upgrade
       `to run ${cluster.version}, one member at a time: etcd-deploy upgrade ${cluster.version}`,
       `to keep ${version}: set version: '${version}' in the inventory`,
     ]
-    return refused(host, `etcd ${version} runs here, but the inventory sets ${cluster.version}`, next)
+    return refused(
+      host,
+      { code: 'version-differs', message: `etcd ${version} runs here, but the inventory sets ${cluster.version}` },
+      next,
+    )
   })
 }
 
@@ -93,11 +98,19 @@ function unlisted(cluster: Cluster, seen: ObservedState): Problem[] {
     const name = nameOf(cluster, seen, member)
     const advice = unlistedAdvice(cluster, seen, member)
     if (name !== member.name && member.name !== '')
-      return refused(name, `etcd has another member named ${member.name}, which the inventory does not have`, advice)
-    return refused(name, `etcd has a member ${name} that the inventory does not have`, [
-      ...advice,
-      `or, if the member is no longer needed: etcd-deploy member remove ${name}`,
-    ])
+      return refused(
+        name,
+        {
+          code: 'member-not-in-inventory',
+          message: `etcd has another member named ${member.name}, which the inventory does not have`,
+        },
+        advice,
+      )
+    return refused(
+      name,
+      { code: 'member-not-in-inventory', message: `etcd has a member ${name} that the inventory does not have` },
+      [...advice, `or, if the member is no longer needed: etcd-deploy member remove ${name}`],
+    )
   })
 }
 
@@ -110,9 +123,11 @@ function memberProblems(cluster: Cluster, seen: ObservedState, { joins, leaves }
       if (member === undefined) {
         const keep = checkNewerData(cluster, node, seen)
         if (keep.length > 0) return keep
-        return refused(node.name, `${node.name} is in the inventory, but not a member of the cluster`, [
-          `etcd-deploy member add ${node.name}`,
-        ])
+        return refused(
+          node.name,
+          { code: 'not-a-member', message: `${node.name} is in the inventory, but not a member of the cluster` },
+          [`etcd-deploy member add ${node.name}`],
+        )
       }
       const found = differs(cluster, node, member, seen)
       // A run that adds or removes a member deals with that member alone.
@@ -132,7 +147,7 @@ function differs(cluster: Cluster, node: Node, member: MemberEntry, seen: Observ
   const message = `etcd knows this member as ${member.name}, the inventory calls it ${node.name}`
   // Another member that ran with a copy of its data has renamed it in etcd's list.
   const isRenamed = on !== undefined && memberNameOn(cluster, on) === node.name
-  return refused(node.name, message, [
+  return refused(node.name, { message }, [
     isRenamed
       ? `restart it, so that it publishes its name again: etcd-deploy exec --sudo --on ${node.name} -- systemctl restart ${cluster.service.name}`
       : `rename it to ${member.name} in the inventory`,
@@ -155,7 +170,7 @@ function moved(cluster: Cluster, node: Node, now: string, seen: ObservedState): 
       after.protocol === 'https:'
         ? 'etcd-deploy tls enable'
         : 'TLS cannot be disabled: data and keys would cross the network unencrypted'
-    return refused(name, message, [next])
+    return refused(name, { code: 'address-differs', message }, [next])
   }
   const { address } = node.peer
   const other = memberList(seen)?.find((member) => member.peerUrls[0] !== now && isAt(cluster, node, member))
@@ -180,6 +195,7 @@ function mistaken(cluster: Cluster, node: Node, message: string, next: string[],
     {
       error: new InventoryMistake({
         place: { ...placeOf(cluster, node), correction },
+        code: 'address-differs',
         message,
         host: node.name,
         tried: "compare etcd's members with the inventory",
@@ -194,9 +210,9 @@ function presentEndpoints(cluster: Cluster, name: NodeName, seen: ObservedState)
   return on && endpointsOn(cluster, on)
 }
 
-function refused(host: string, message: string, next: string[]): Problem[] {
+function refused(host: string, headline: Headline, next: string[]): Problem[] {
   return refusalOn(host, {
-    message,
+    ...headline,
     tried: "compare etcd's members with the inventory",
     next,
   })

@@ -1,3 +1,4 @@
+import type { Headline } from '../base/errors.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
@@ -10,21 +11,21 @@ export function missingUnits({ service }: Cluster, seen: ObservedState, on?: Rea
   return [
     ...problemOn(
       missing,
-      `etcd is not installed: there is no ${service.name}.service on the host`,
+      { message: `etcd is not installed: there is no ${service.name}.service on the host` },
       'install and start it',
     ),
     ...problemOn(
       masked,
-      `${service.name}.service is masked, so that the member cannot start`,
+      { code: 'unit-masked', message: `${service.name}.service is masked, so that the member cannot start` },
       'remove the mask and start the member',
     ),
   ]
 }
 
-function problemOn(hosts: readonly NodeName[], message: string, aim: string): Problem[] {
+function problemOn(hosts: readonly NodeName[], headline: Headline, aim: string): Problem[] {
   if (hosts.length === 0) return []
   return refusalOn(hosts.join(', '), {
-    message,
+    ...headline,
     next: `${aim}: etcd-deploy up --on ${hosts.join(',')}`,
   })
 }

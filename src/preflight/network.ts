@@ -34,6 +34,7 @@ function portProblems(cluster: Cluster, node: Node, on: ReachedHost): Problem[] 
   const taken = takenPorts(node, on.listening).filter((each) => !isOpenAlready(each))
   return taken.map(({ what, port }) =>
     errorOn(node.name, {
+      code: 'port-in-use',
       message: `another program uses the ${what} port ${port}`,
       tried: 'read /proc/net/tcp',
       answered: on.holders,
@@ -56,6 +57,7 @@ function addressProblems(node: Node, on: ReachedHost): Problem[] {
   )
   const refused = (address: string, next: string[]): Problem =>
     errorOn(node.name, {
+      code: 'address-missing',
       message: `the host does not have the address ${address}, on which etcd must listen`,
       tried: 'read the addresses of its interfaces',
       answered: on.addresses.map(({ address }) => address).join(', '),
@@ -94,18 +96,21 @@ function peerProblems(cluster: Cluster, node: Node, on: ReachedHost, seen: Obser
         })
       if (state === 'unresolved')
         return errorOn(name, {
+          code: 'peer-name-unknown',
           message: `${name} cannot resolve ${peer?.address}, the peer address of ${other}`,
           tried: `getent ahosts ${peer?.address}`,
           next: 'add the name to DNS or to /etc/hosts on all hosts, or correct it in the inventory',
         })
       if (state === 'unroutable')
         return errorOn(name, {
+          code: 'peer-no-route',
           message: `${name} has no route to ${peer?.address}, the peer address of ${other}`,
           tried: `connect to ${peer?.address}:${peer?.port} from ${name}`,
           next: `compare \`ip route\` on ${name} with the address; if the hosts have both, use their IPv4 or their IPv6 addresses for all`,
         })
       const on = reached(seen, other)
       return errorOn(name, {
+        code: 'peer-port-blocked',
         message: `${name} cannot connect to the peer port of ${other}: ${
           state === 'rejected' ? 'a firewall rejects it' : 'no answer, so it is probably blocked'
         }`,

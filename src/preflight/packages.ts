@@ -15,6 +15,7 @@ export function packageProblems(cluster: HostCluster, { name }: Node, on: Reache
     if (isRemoved && (deletes || service.user === 'etcd'))
       return [
         warningOn(name, {
+          code: 'package-not-purged',
           message: `the package ${it} was removed, but not purged: a purge would delete /var/lib/etcd and the user etcd`,
           next: `to purge it and keep both, on ${name}: rm /var/lib/dpkg/info/${it}.postrm && dpkg --purge ${it}`,
         }),

@@ -10,6 +10,7 @@ export function isHalfJoined({ isLearner, name }: MemberEntry): boolean {
 /** An add was interrupted and its record is lost. Waiting for such a member would never end, as a learner rejects reads. */
 export function unfinishedJoin(name: NodeName, { isLearner }: MemberEntry): Problem[] {
   return refusalOn(name, {
+    code: 'join-unfinished',
     message: isLearner
       ? `${name} was added, but not promoted: it is still a learner, without a vote`
       : `${name} was added to the cluster, but has never started`,

@@ -26,6 +26,7 @@ function maskedUnit({ service }: Cluster, name: NodeName, { unit }: ReachedHost)
   if (unit.isMasked !== true) return []
   return [
     warningOn(name, {
+      code: 'unit-masked',
       message: `${service.name}.service is masked: up removes the mask and starts the member`,
       next: `to keep the member stopped, run up for the other nodes only: etcd-deploy up --on NODE,…`,
     }),
@@ -37,6 +38,7 @@ export function foreignWrapper(cluster: Cluster, name: NodeName, on: ReachedHost
   const at = layoutOf(cluster)
   if (ownershipOf(cluster, on, 'wrapper').kind !== 'foreign') return []
   return refusalOn(name, {
+    code: 'foreign-file',
     message: `${at.wrapper} already exists and was not created by etcd-deploy`,
     tried: `read ${at.wrapper}`,
     next: 'rename it if no program needs it, or set paths.wrapper to another directory; up installs a wrapper at this path that sets endpoints and certificate',
@@ -57,6 +59,7 @@ function noDirectory({ paths }: HostCluster, name: NodeName, on: ReachedHost): P
       ]
     return [
       errorOn(name, {
+        code: 'path-is-link',
         message: `${path} is a symbolic link; it must be a directory or a mount point`,
         tried: `look at ${path}`,
         next: [
@@ -106,6 +109,7 @@ function foreignData(cluster: HostCluster, name: NodeName, on: ReachedHost): Pro
   const isFolder = on.files.get(paths.data)?.type === 'directory'
   if (!isFolder || entries.length === 0 || on.files.has(`${paths.data}/member`)) return []
   return refusalOn(name, {
+    code: 'data-directory-used',
     message: `${paths.data} contains files that are not etcd's`,
     tried: `look into ${paths.data}`,
     answered: entries.slice(0, 10).join(', '),

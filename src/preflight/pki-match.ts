@@ -1,3 +1,4 @@
+import type { Headline } from '../base/errors.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
@@ -12,18 +13,24 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/s
 export function checkPkiMatch(cluster: Cluster, seen: ObservedState, store: PkiStore | undefined): Problem[] {
   const at = layoutOf(cluster)
   return reachedHosts(seen).flatMap(([host, on]) => {
-    const other = (message: string, wanted: string, alternative?: string): Problem[] =>
-      otherPki(cluster, host, message, wanted, alternative)
+    const other = (headline: Headline, wanted: string, alternative?: string): Problem[] =>
+      otherPki(cluster, host, headline, wanted, alternative)
     const authorities = certificatesIn(on, at.peerCa)
     const wanted = authorities.map((ca) => `${ca.subject}, SHA-256 ${ca.fingerprint}`).join('; ')
     if (store === undefined) {
       if (authorities.length > 0)
-        return other('this host has certificates of this cluster, but the controller has no pki/', wanted)
+        return other(
+          {
+            code: 'pki-missing',
+            message: 'this host has certificates of this cluster, but the controller has no pki/',
+          },
+          wanted,
+        )
       // Data without a sign of etcd-deploy is refused in bootstrap-state.ts.
       const begun = ownershipOf(cluster, on, 'settings').kind === 'ours' && hasMemberData(clusterOn(cluster, host), on)
       return (begun || on.formed !== undefined) && cluster.tls.mode !== 'off'
         ? other(
-            'this host has data of this cluster, but the controller has no pki/',
+            { code: 'pki-missing', message: 'this host has data of this cluster, but the controller has no pki/' },
             'the pki/ directory with which it was set up',
           )
         : []
@@ -32,23 +39,32 @@ export function checkPkiMatch(cluster: Cluster, seen: ObservedState, store: PkiS
     const known = store.authorities.map(({ certificate }) => certificate)
     const unknown = authorities.filter((ca) => !known.some((each) => isSameCa(each, ca)))
     if (authorities.length > 0 && unknown.length === authorities.length)
-      return other(`this host trusts another CA than the one in ${store.folder}`, wanted)
+      return other(
+        { code: 'pki-of-another', message: `this host trusts another CA than the one in ${store.folder}` },
+        wanted,
+      )
     // The rotation was started with another copy. This one would remove the CA that clients have already received.
     if (unknown.length > 0)
       return other(
-        `${store.folder} is an older copy: it lacks a CA that this host trusts`,
+        { code: 'pki-outdated', message: `${store.folder} is an older copy: it lacks a CA that this host trusts` },
         unknown.map((ca) => `the copy with ${ca.subject}, SHA-256 ${ca.fingerprint}`).join('; '),
       )
     const renewed = authorities.find((ca) => known.some((each) => isSameCa(each, ca) && each.notAfter < ca.notAfter))
     if (renewed !== undefined)
       return other(
-        `${store.folder} has an older certificate of the CA "${renewed.subject}" than this host`,
+        {
+          code: 'pki-outdated',
+          message: `${store.folder} has an older certificate of the CA "${renewed.subject}" than this host`,
+        },
         `the certificate with SHA-256 ${renewed.fingerprint}`,
         'or import the renewed certificate: etcd-deploy certs import-ca --cert FILE --key FILE',
       )
     if (isPast(store, authorities))
       return other(
-        `${store.folder} is an older copy: it has an unfinished CA rotation that this host has finished`,
+        {
+          code: 'pki-outdated',
+          message: `${store.folder} is an older copy: it has an unfinished CA rotation that this host has finished`,
+        },
         `the copy that trusts ${wanted} alone`,
       )
     const unknownLeaf = [at.serverCert, at.peerCert]
@@ -56,7 +72,7 @@ export function checkPkiMatch(cluster: Cluster, seen: ObservedState, store: PkiS
       .find((leaf) => !store.knows(leaf.serial) && isOurs(store, leaf))
     if (unknownLeaf === undefined) return []
     return other(
-      `${store.folder} is an older copy: it lacks a certificate that this host has`,
+      { code: 'pki-outdated', message: `${store.folder} is an older copy: it lacks a certificate that this host has` },
       `the copy that issued serial ${unknownLeaf.serial}`,
     )
   })
@@ -87,12 +103,12 @@ export function certificatesIn(on: ReachedHost, path: string): Certificate[] {
 export function otherPki(
   cluster: Cluster,
   host: string,
-  message: string,
+  headline: Headline,
   wanted: string,
   alternative?: string,
 ): Problem[] {
   return refusalOn(host, {
-    message,
+    ...headline,
     tried: `compare the host's CA with ${cluster.pki.dir}`,
     answered: `wanted: ${wanted}`,
     next: [

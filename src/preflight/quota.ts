@@ -38,7 +38,8 @@ export function quotaProblems(cluster: Cluster, seen: ObservedState): Problem[] 
       return [warningOn(hosts, { message: `the database takes more than 80 % of ${quota}`, next })]
     const size = mebibytes(Math.max(...same.map((each) => each.size)))
     const message = `the database has ${size} MiB, more than ${quota}, so the cluster would reject all writes`
-    return [isNew ? errorOn(hosts, { message, next, exitCode: exitCode.refused }) : warningOn(hosts, { message, next })]
+    const facts = { code: 'quota-too-small', message, next }
+    return [isNew ? errorOn(hosts, { ...facts, exitCode: exitCode.refused }) : warningOn(hosts, facts)]
   })
 }
 
@@ -50,6 +51,7 @@ export function writtenQuotaProblems(cluster: Cluster, seen: ObservedState): Pro
     const quota = quotaNow(cluster, on) ?? Infinity
     if (!isStopped(on) || needed < quota) return []
     return refusalOn(host, {
+      code: 'quota-too-small',
       message: `the database has ${mebibytes(needed)} MiB, but this member would start with a quota of ${Math.floor(quota / 2 ** 20)} MiB, so the cluster would reject all writes`,
       tried: 'read the files that etcd starts with',
       next: `start it with the ${setting} of the inventory: etcd-deploy up`,

@@ -1,3 +1,4 @@
+import type { Headline } from '../base/errors.ts'
 import { openLocalhostProblems } from '../desired/open-localhost.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { unitChecksum } from '../etcd/member-env.ts'
@@ -21,22 +22,25 @@ export function memberRemarks(cluster: Cluster, seen: ObservedState, after = see
     ...openLocalhostProblems(cluster, seen),
     ...remark(
       newer.map(({ host }) => host),
-      newerText(newer.map(({ writer }) => writer)),
+      { code: 'newer-files', message: newerText(newer.map(({ writer }) => writer)) },
       'use the newer etcd-deploy: this one would replace the files with older ones',
     ),
     ...remark(
       proxied,
-      'the member was started with a proxy in its environment, and may dial its peers through it',
+      {
+        code: 'proxy-in-environment',
+        message: 'the member was started with a proxy in its environment, and may dial its peers through it',
+      },
       `the unit of this etcd-deploy removes the proxy: etcd-deploy up, then etcd-deploy restart --on ${proxied.join(',')}`,
     ),
     ...remark(
       previous.map(([host]) => host),
-      'the member runs with the previous unit until its next restart',
+      { code: 'restart-pending', message: 'the member runs with the previous unit until its next restart' },
       'no action is needed; to restart now: etcd-deploy restart',
     ),
     ...remark(
       fragmented.map(([host]) => host),
-      'more than half of the database is free space, left by deleted keys',
+      { message: 'more than half of the database is free space, left by deleted keys' },
       'to return it to the disk: etcd-deploy space --reclaim',
     ),
     ...v2Warnings(seen),
@@ -50,8 +54,8 @@ function hasMuchFreeSpace({ etcd }: ReachedHost): boolean {
   return freeBytes > 100 * 2 ** 20 && freeBytes > dbSizeInUseBytes
 }
 
-function remark(hosts: readonly NodeName[], message: string, next: string): Problem[] {
-  return hosts.length === 0 ? [] : [warningOn(hosts.join(', '), { message, next })]
+function remark(hosts: readonly NodeName[], headline: Headline, next: string): Problem[] {
+  return hosts.length === 0 ? [] : [warningOn(hosts.join(', '), { ...headline, next })]
 }
 
 function runsPreviousUnit(cluster: Cluster, { process, files }: ReachedHost): boolean {

@@ -13,6 +13,7 @@ export function restrictionProblems(cluster: Cluster, name: NodeName, on: Reache
   const at = layoutOf(cluster)
   const problem = (path: string, why: string, next: string): Problem =>
     errorOn(name, {
+      code: 'mount-restricted',
       message: `${path} is on a file system that is mounted ${why}`,
       tried: 'read /proc/mounts',
       next,
@@ -43,6 +44,7 @@ export function restrictionProblems(cluster: Cluster, name: NodeName, on: Reache
       ? []
       : [
           warningOn(name, {
+            code: 'wrapper-not-installed',
             message: `${at.wrapper} cannot be installed, as its file system is mounted ${restrictionOf(at.wrapper, on) === 'ro' ? 'read-only' : 'noexec'}; the member does not need it`,
             next: `set paths.wrapper to another directory. Or to use etcdctl on ${name}, pass endpoint and certificate yourself: ${at.etcdctl} --endpoints … --cacert ${at.adminCa} --cert ${at.adminCert} --key ${at.adminKey}`,
           }),

@@ -44,10 +44,11 @@ interface Finding {
 function problemsOf({ service }: Cluster, { name }: Node, { path, what, why, next, isHarmless }: Finding): Problem[] {
   const [variable = ''] = what.split('=')
   const where = path ?? "systemd's environment"
-  if (isHarmless) return [warningOn(name, { message: `${where} sets ${what}: ${why}`, next })]
+  if (isHarmless) return [warningOn(name, { code: 'foreign-setting', message: `${where} sets ${what}: ${why}`, next })]
   const isOfManager = path === undefined || !/\.service\.d\//.test(path)
   const reload = isOfManager && path?.includes('system.conf') === true ? 'daemon-reexec' : 'daemon-reload'
   return refusalOn(name, {
+    code: 'foreign-setting',
     message: `${where} sets ${what}: ${why}`,
     tried: `read what systemd gives to ${service.name}.service`,
     next: [

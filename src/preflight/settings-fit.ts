@@ -1,3 +1,4 @@
+import type { ErrorFacts } from '../base/errors.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import { envName } from '../etcd/settings.ts'
 import { hiddenBy, type Hiding } from '../etcd/sandbox.ts'
@@ -18,6 +19,7 @@ function hiddenKeys(cluster: Cluster, node: Node, on: ReachedHost): Problem[] {
   const keys = (node.settings['auth-token'] ?? '').split(',').map((part) => /^(?:pub|priv)-key=(.*)$/.exec(part)?.[1])
   return hiddenFiles(cluster, node, on, 'auth-token', keys).flatMap(({ file, line }) =>
     mistake(cluster, node, 'auth-token', {
+      code: 'directory-hidden',
       message: `etcd cannot read ${file}: its systemd unit hides this directory (${line})`,
       next: `move the key to another directory that the user ${cluster.service.user} can read, such as /etc/etcd-keys`,
     }),
@@ -60,7 +62,7 @@ function runsWith({ process }: ReachedHost, flag: string, value: string): boolea
   return process?.environment[envName(flag)] === value
 }
 
-function mistake(cluster: Cluster, node: Node, flag: string, facts: { message: string; next: string }): Problem[] {
+function mistake(cluster: Cluster, node: Node, flag: string, facts: ErrorFacts): Problem[] {
   const place = { file: cluster.file, path: ['settings', flag] }
   const tried = 'compare the settings with the unit'
   return [{ error: new InventoryMistake({ place, host: node.name, tried, ...facts }) }]

@@ -7,12 +7,13 @@ import { networkFileSystems } from './disk-space.ts'
 export function slowDisk(
   disk: DiskHistograms,
   hardware: Hardware | undefined,
-): { message: string; next: string[] } | undefined {
+): { code: string; message: string; next: string[] } | undefined {
   const slow = slowOperations(disk)
   if (slow.length === 0) return undefined
   const figures = slow.map((each) => `${each} ${Math.ceil(p99Ms(disk[each]) ?? 0)} ms (limit: ${limitsMs[each]})`)
   const [reason, next] = hardware === undefined ? slowDevice : likelyReason(slow, hardware)
   return {
+    code: 'disk-slow',
     message: `its disk is too slow, at the 99th percentile: ${figures.join(', ')}; likely reason: ${reason}`,
     next: [next],
   }

@@ -9,6 +9,7 @@ export function systemProblems({ name }: Node, on: ReachedHost): Problem[] {
     const found = on.systemd === 0 ? 'systemd does not answer' : `systemd ${on.systemd} is too old`
     problems.push(
       errorOn(name, {
+        code: 'systemd-too-old',
         message: `${found}: 219 or newer is needed`,
         tried: 'systemctl --version',
         next: 'use a distribution that runs systemd',

@@ -20,17 +20,25 @@ export function unreachableProblems(
     const tried = `connect to ${ssh.user}@${ssh.host}:${ssh.port}`
     const answered = error?.message ?? ''
     return [
-      errorOn(name, { message: 'the host cannot be reached', tried, answered, next: [...also], exitCode: atLeast }),
+      errorOn(name, {
+        code: 'ssh-unreachable',
+        message: 'the host cannot be reached',
+        tried,
+        answered,
+        next: [...also],
+        exitCode: atLeast,
+      }),
     ]
   }
-  const { message, host = name, tried, answered, next, exitCode: code } = error
+  const { code, message, host = name, tried, answered, next, exitCode: exit } = error
   return [
     errorOn(host, {
+      code,
       message,
       tried,
       answered,
-      next: [...next, ...(code === exitCode.failed ? also : [])],
-      exitCode: code === exitCode.failed ? atLeast : code,
+      next: [...next, ...(exit === exitCode.failed ? also : [])],
+      exitCode: exit === exitCode.failed ? atLeast : exit,
     }),
   ]
 }

@@ -30,7 +30,13 @@ export async function confirmOlderFiles(
   const message = newerText(newer.map(({ writer }) => writer))
   if (!(await ask.confirm(`${hosts}: ${message}. Replace them with older ones?`, '--yes'))) throw notConfirmed()
   agreed.add(ask)
-  emit({ type: 'warning', host: hosts, message, next: ['their files are replaced with older ones'] })
+  emit({
+    type: 'warning',
+    code: 'newer-files',
+    host: hosts,
+    message,
+    next: ['their files are replaced with older ones'],
+  })
 }
 
 const agreed = new WeakSet<Session['ask']>()

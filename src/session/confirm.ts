@@ -10,7 +10,7 @@ import type { Session } from './session.ts'
 
 /** The user answered no before anything was changed. */
 export function notConfirmed(): DeployError {
-  return refusedError({ message: 'not confirmed; nothing was changed' })
+  return refusedError({ code: 'not-confirmed', message: 'not confirmed; nothing was changed' })
 }
 
 /** Asks the user. If the answer is no, or if there is no terminal, throws the refusal, which explains more than the question. */

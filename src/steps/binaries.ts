@@ -75,6 +75,7 @@ function pushOf({ cluster }: DesiredState, host: NodeName, on: ReachedHost, want
 
 function deniedByFapolicyd(cluster: Cluster, host: NodeName, stderr: string): ErrorFacts {
   return {
+    code: 'fapolicyd-denies',
     message: 'fapolicyd does not let etcd run, because no package has installed it',
     host,
     tried: `${layoutOf(cluster).etcd} --version, as user ${cluster.service.user}`,

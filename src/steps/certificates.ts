@@ -110,6 +110,7 @@ function explain(
   const reason = /x509: [^"\\]*|tls: [^"\\]*/.exec(stderr)?.[0] ?? stderr.trim().split('\n').at(-1) ?? ''
   const others = first ? '; no other member was changed' : ''
   return {
+    code: 'certificate-rejected',
     message: `${by} rejects the new certificates of this member, so the previous ones were restored${others}`,
     host,
     tried: `${what}, then connect with them`,

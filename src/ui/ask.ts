@@ -39,7 +39,12 @@ export function createAsk(asking: Asking): AskPerson {
 
   function refuseWithoutTerminal(question: string, next: string): void {
     if (input.isTTY && output.isTTY) return
-    throw refusedError({ message: 'input is needed, but there is no terminal', tried: `ask: ${question}`, next })
+    throw refusedError({
+      code: 'input-needed',
+      message: 'input is needed, but there is no terminal',
+      tried: `ask: ${question}`,
+      next,
+    })
   }
 
   async function answer(question: string, flag: string, prompt: string): Promise<string | undefined> {

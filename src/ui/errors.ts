@@ -1,4 +1,4 @@
-import { DeployError, DeployErrors, exitCode, type ErrorJson, type ExitCode } from '../base/errors.ts'
+import { DeployError, DeployErrors, exitCode, specificCode, type ErrorJson, type ExitCode } from '../base/errors.ts'
 import type { Colors } from './colors.ts'
 import { clean, cleanLine, lastLines } from './text.ts'
 
@@ -14,13 +14,23 @@ export function exitCodeOf(error: unknown): ExitCode {
 }
 
 export function errorJson(error: unknown): ErrorJson {
-  if (error instanceof DeployErrors)
-    return { message: error.message, exitCode: error.exitCode, problems: error.problems.map((each) => errorJson(each)) }
-  if (error instanceof DeployError) {
-    const { message, host, tried, answered, next } = error
-    return { message, exitCode: error.exitCode, host, tried, answered, next: next.length === 0 ? undefined : next }
+  if (error instanceof DeployErrors) {
+    const { code, message, problems } = error
+    return { code, message, exitCode: error.exitCode, problems: problems.map((each) => errorJson(each)) }
   }
-  return { message: messageOf(error), exitCode: exitCode.failed, stack: stackOf(error) }
+  if (error instanceof DeployError) {
+    const { code, message, host, tried, answered, next } = error
+    return {
+      code,
+      message,
+      exitCode: error.exitCode,
+      host,
+      tried,
+      answered,
+      next: next.length === 0 ? undefined : next,
+    }
+  }
+  return { code: 'internal-error', message: messageOf(error), exitCode: exitCode.failed, stack: stackOf(error) }
 }
 
 const maxAnswerLines = 20
@@ -29,11 +39,13 @@ function block(error: DeployError, hosts: string, colors: Colors): string[] {
   const mark = error.exitCode === exitCode.interrupted ? colors.yellow('◼') : colors.red('✖')
   const host = hosts === '' ? '' : `${colors.bold(hosts)}: `
   const next = error.next.flatMap((step) => clean(step).split('\n'))
+  const code = specificCode(error)
   return [
     `${mark} ${host}${cleanLine(error.message)}`,
     ...field('tried', error.tried === undefined ? [] : lastLines(error.tried, 5), colors),
     ...field('answered', error.answered === undefined ? [] : lastLines(error.answered, maxAnswerLines), colors),
     ...field('next', next, colors),
+    ...field('code', code === undefined ? [] : [colors.dim(`${cleanLine(code)} (docs/troubleshooting.md)`)], colors),
   ]
 }
 

@@ -22,6 +22,7 @@ export interface ErrorLine extends Line {
 
 export interface WarningLine extends Line {
   type: 'warning'
+  code?: string
   message: string
   host?: string
   next?: string[]

@@ -33,6 +33,7 @@ export function resumeMoves(recorded: OperationRecord, wishes: readonly Wish[]):
   if (leadsAllBack && recorded.args['copy'] === undefined)
     return { ...recorded, args: { ...recorded.args, moves: moves.map(turnedRound) } }
   throw refusedError({
+    code: 'operation-unfinished',
     message: `another change of addresses is unfinished: ${moves.map(describe).join(', ')}`,
     tried: `move ${asked.map(({ goal }) => goal).join(', ')}`,
     next: [

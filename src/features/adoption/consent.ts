@@ -31,7 +31,7 @@ export async function askForConsent(
   await confirmedOr(
     ask,
     { question, flag: accessOption },
-    refusedError({ message: `${message}; no member was changed`, next }),
+    refusedError({ code: 'access-changes', message: `${message}; no member was changed`, next }),
   )
 }
 

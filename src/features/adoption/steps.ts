@@ -96,6 +96,7 @@ function failureOf(change: EtcdChange, failure: Failure, on: ReachedHost): Error
   if (differences.length > 0)
     return {
       host,
+      code: 'conversion-differs',
       message: `the converted member was healthy, but ${differences.map(({ text }) => text).join('; ')}`,
       next: waysOut(differences, host),
     }

@@ -44,6 +44,7 @@ async function saveOn({ cluster, connections, signal, emit }: Session, name: str
     }
     throw new DeployError({
       host: name,
+      code: 'backup-failed',
       message: code === notInstalled ? 'this host has no job for backups yet' : 'the backup has failed',
       tried: `systemctl start ${unit}`,
       answered: lines,

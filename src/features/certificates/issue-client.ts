@@ -72,7 +72,10 @@ function refuseClockBehind(store: PkiStore, nowMs: number, days: number): void {
   const behindMs = Math.max(0, ...startsMs) - nowMs
   if (behindMs <= toleratedMs(days)) return
   throw wrongClock(
-    `the controller's clock is at least ${durationText(behindMs)} behind: by this clock, certificates of members are not valid yet`,
+    {
+      code: 'controller-clock-wrong',
+      message: `the controller's clock is at least ${durationText(behindMs)} behind: by this clock, certificates of members are not valid yet`,
+    },
     'synchronise the clock of the controller',
   )
 }

@@ -91,6 +91,7 @@ export function checkSameJob(
   const meant = typed ?? (local && recordedJob(local))
   if (meant !== undefined && commandLineOf(meant) === line) return []
   return refusal({
+    code: 'operation-unfinished',
     message:
       typed === undefined
         ? `another controller has begun this ${name}, so its command must be typed again`

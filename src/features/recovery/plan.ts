@@ -65,6 +65,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
       if (earlier !== undefined && problems.some(({ warning }) => warning !== true))
         emit({
           type: 'warning',
+          code: 'operation-unfinished',
           message: 'recover is unfinished',
           next: [`to keep the old cluster: ${abortLine(record)}`],
         })

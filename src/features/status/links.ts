@@ -31,6 +31,7 @@ export function links(
 export function rejectedWarnings({ rejected = [] }: Pick<StatusReading, 'rejected'>): StatusReading['warnings'] {
   return rejected.map(({ member, address }) => ({
     host: member,
+    code: 'peer-source-rejected',
     message: `its peers reject connections from ${address}, as its certificate does not name this address`,
     next: [`add '${address}' to nodes.${member}.sans in the inventory, then: etcd-deploy up`],
   }))

@@ -115,6 +115,7 @@ function tooFull(cluster: Cluster, seen: ObservedState): Problem[] {
     const freeMiB = Math.floor((on.upgrade?.freeKiB ?? Infinity) / 1024)
     if (freeMiB >= neededMiB || areInstalled(cluster, on)) return []
     return refusalOn(host, {
+      code: 'disk-full',
       message: `only ${freeMiB} MiB are free for the binaries, but ${neededMiB} MiB are needed`,
       tried: `df ${cluster.paths.bin} ${layoutOf(cluster).stateDir}`,
       next: 'free disk space there',

@@ -135,6 +135,7 @@ async function resumed(
   const other = turned(way, asked, seen)
   if (other !== undefined) return { ...recorded, args: wayArguments(other) }
   throw refusedError({
+    code: 'operation-unfinished',
     message: `an upgrade from ${way.from} to ${way.to} is unfinished`,
     tried: `upgrade to ${asked.version} instead`,
     answered: `no reachable member still runs the minor version of ${way.from}, or ${asked.version} has another minor version than both`,

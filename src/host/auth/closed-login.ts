@@ -8,6 +8,7 @@ export function closedLogin(name: string, where: string, user: string, answered:
   const hasExpired = /account has expired/i.test(answered)
   return new DeployError({
     host: name,
+    code: 'ssh-account-blocked',
     message: hasExpired ? `the account ${user} has expired` : `sshd closed the connection during the login of ${user}`,
     tried: `SSH to ${where.replace(/,$/, '')}`,
     answered: answered === '' ? 'the connection was closed' : answered,

@@ -87,6 +87,7 @@ export function login(target: SshTarget, means: LoginMeans): Login {
       passwordEnds('wrong')
       const failure = new DeployError({
         host: means.name,
+        code: 'ssh-login-failed',
         message: `SSH login as ${target.user} on ${where} failed: no authentication method succeeded`,
         tried: tried.length === 0 ? 'nothing: no key, agent or password is given' : tried.join('; '),
         answered: reason ?? (offered.length === 0 ? 'nothing' : `the server accepts ${offered.join(', ')}`),

@@ -46,6 +46,7 @@ interface Shown {
 function twoHosts(node: string, accepted: Shown, shown: Shown): DeployError {
   return refusedError({
     host: node,
+    code: 'host-key-of-another',
     message: `the host that answers at ${shown.host} is not ${node}: it has another host key`,
     tried: `checking the host key of ${shown.host}`,
     answered: [

@@ -31,6 +31,7 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
       const { line, twin } = verdict
       return new DeployError({
         ...facts,
+        code: 'host-key-changed',
         message:
           line.type === keyType(key)
             ? 'the host key has CHANGED: another machine may impersonate this host, or the host was reinstalled'
@@ -46,6 +47,7 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
       const { line } = verdict
       return new DeployError({
         ...facts,
+        code: 'host-key-of-another',
         message: `the host that answers at ${name} is not ${node}: it has another host key`,
         answered: [
           `${line.where} holds ${line.type} ${fingerprint(line.key)} for ${node} at ${verdict.name}`,
@@ -71,6 +73,7 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
     case 'unknown':
       return new DeployError({
         ...facts,
+        code: 'host-key-unknown',
         message: `the host key is not known: ${shown}`,
         answered: files.length === 0 ? 'no known_hosts file is given' : `not in ${files.join(', ')}`,
         next: [compare, 'to trust it: --accept-new-host-keys, or connect once with ssh'],

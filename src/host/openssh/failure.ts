@@ -28,6 +28,7 @@ export function loginFailure(
   if (/^Connection closed by /m.test(log)) return closedLogin(name, `${host}, port ${port}`, user, answered)
   return new DeployError({
     host: name,
+    code: 'ssh-handshake-failed',
     message: 'the SSH connection broke before the login was done',
     tried: `ssh to ${user}@${host}, port ${port}`,
     answered,
@@ -61,6 +62,7 @@ function hostKeyFailure(
   if (unknown !== undefined)
     return new DeployError({
       ...facts,
+      code: 'host-key-unknown',
       message: `the host key is not known: ${unknown.type} ${unknown.fingerprint}`,
       answered: knownHosts.length === 0 ? 'no known_hosts file is given' : `not in ${knownHosts.join(', ')}`,
       next: [compare, 'to trust it: --accept-new-host-keys, or connect once with ssh'],
@@ -75,6 +77,7 @@ function hostKeyFailure(
   if (/IDENTIFICATION HAS CHANGED/.test(log))
     return new DeployError({
       ...facts,
+      code: 'host-key-changed',
       message: 'the host key has CHANGED: another machine may impersonate this host, or the host was reinstalled',
       answered: log,
       next: [compare, `if the new key is right: ssh-keygen -R '${at}' -f ${knownHosts[0] ?? '~/.ssh/known_hosts'}`],
@@ -99,6 +102,7 @@ function refusedLogin(name: string, target: SshTarget, log: string, asked: Pick<
   const isKeyDone = methods !== '' && !methods.includes('publickey') && unanswered.length === 0
   return new DeployError({
     host: name,
+    code: 'ssh-login-failed',
     message: `SSH login as ${user} on ${host}, port ${port}, failed: no authentication method succeeded`,
     tried: [
       `ssh to ${user}@${host}, ${keys.length === 0 ? 'with the keys that ssh finds' : keys.join(', ')}`,

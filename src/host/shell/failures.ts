@@ -11,6 +11,7 @@ export interface Attempt {
 export function connectionLost(attempt: Attempt, cause: Error | undefined, stderr: string): DeployError {
   return new DeployError({
     ...facts(attempt, stderr),
+    code: 'connection-lost',
     message: `the connection to ${attempt.target} was lost${cause === undefined ? '' : `: ${cause.message}`}`,
     next: 'see whether the host is up and reachable, then run the same command again to resume',
     cause,
@@ -20,6 +21,7 @@ export function connectionLost(attempt: Attempt, cause: Error | undefined, stder
 export function deadlinePassed(attempt: Attempt, timeoutMs: number, stderr: string): DeployError {
   return new DeployError({
     ...facts(attempt, stderr),
+    code: 'command-timeout',
     message: `not finished after ${Math.round(timeoutMs / 1000)} s`,
     next: 'see whether the host is overloaded or its disk hangs, then run the same command again',
   })
@@ -34,6 +36,7 @@ export function endedEarly(attempt: Attempt, ending: Ending, stderr: string): De
   const how = ending.kind === 'signal' ? `killed by ${ending.signal}` : 'it ended before its last line'
   return new DeployError({
     ...facts(attempt, stderr),
+    code: 'script-killed',
     message: `the script on the host did not finish: ${how}`,
     next: [
       'see whether the host’s journal reports a lack of memory; the host also ends the script after a minute without network',
@@ -49,6 +52,7 @@ export function tooMuchOutput(attempt: Attempt, limitBytes: number): DeployError
 export function marksBroken(attempt: Attempt): DeployError {
   return new DeployError({
     ...facts(attempt, ''),
+    code: 'invalid-answer',
     message: 'the host sent an invalid answer',
     next: 'see whether a program on the host changes the output of commands, and whether this is the right host',
   })
@@ -57,6 +61,7 @@ export function marksBroken(attempt: Attempt): DeployError {
 export function lockLost(attempt: Attempt): DeployError {
   return new DeployError({
     ...facts(attempt, ''),
+    code: 'lock-lost',
     message: 'this run no longer holds the lock on the host, so the script changed nothing',
     next: 'run the same command again: the network failed for a minute, or another controller took the lock',
   })
@@ -66,6 +71,7 @@ export function holderGone(attempt: Attempt, ending: Ending, stderr: string): De
   if (ending.kind === 'lost') return connectionLost(attempt, ending.error, stderr)
   return new DeployError({
     ...facts(attempt, stderr),
+    code: 'lock-lost',
     message: 'the process that held the lock on the host has ended',
     next: 'run the same command again to resume',
   })
@@ -74,6 +80,7 @@ export function holderGone(attempt: Attempt, ending: Ending, stderr: string): De
 export function noPrivatePipe(attempt: Attempt, stderr: string): DeployError {
   return new DeployError({
     ...facts(attempt, stderr),
+    code: 'no-named-pipe',
     message: `${attempt.target} cannot make a named pipe that root can open, so no private data was sent: sudo might record it`,
     next: 'the SSH user needs `mkfifo` (coreutils) and write access to /dev/shm, /tmp or /var/tmp; or log in as root (ssh.user)',
   })
@@ -82,6 +89,7 @@ export function noPrivatePipe(attempt: Attempt, stderr: string): DeployError {
 export function scriptsStuck(attempt: Attempt): DeployError {
   return new DeployError({
     ...facts(attempt, ''),
+    code: 'script-stuck',
     message: 'a script of an earlier run still runs on the host and cannot be ended',
     next: 'it probably waits for a disk that hangs: look for state D in `ps -eo pid,stat,args`',
   })
@@ -93,6 +101,7 @@ export function noShell(attempt: Attempt, ending: Ending, output: string): Deplo
   const user = attempt.target.split('@')[0] ?? ''
   return new DeployError({
     ...facts(attempt, output),
+    code: 'login-shell-failed',
     message: `the login shell of ${attempt.target} did not run our script${code}`,
     next: /password (change required|has expired)|change your password/i.test(output)
       ? `the password of ${user} has expired: log in by hand once and change it`
@@ -107,6 +116,7 @@ export function scriptNotRead(attempt: Attempt, output: string): DeployError {
   const user = attempt.target.split('@')[0] ?? ''
   return new DeployError({
     ...facts(attempt, output),
+    code: 'script-not-read',
     message: `the shell on ${attempt.target} was started, but could not run our script`,
     next: /permission denied|operation not permitted/i.test(output)
       ? `sudo lets this shell start no other program (noexec); on the host, with visudo, add as the last line: Defaults:${user} !noexec`
@@ -119,6 +129,7 @@ export function hangingLogin(attempt: Attempt, timeoutMs: number, output: string
   const user = attempt.target.split('@')[0] ?? ''
   return new DeployError({
     ...facts(attempt, output),
+    code: 'login-shell-failed',
     message: `the login shell of ${attempt.target} did not run our script within ${Math.round(timeoutMs / 1000)} s`,
     next: [
       `see whether a command in the startup files of ${user}’s login shell waits for input, such as \`read\` in ~/.bashrc: run it only in interactive shells`,
@@ -135,6 +146,7 @@ export function hangingSudo(attempt: Attempt, timeoutMs: number, output: string)
   if (name !== undefined) return unresolvedHost(attempt, name, output)
   return new SudoHangs({
     ...facts(attempt, output),
+    code: 'sudo-slow',
     message: `sudo did not start our shell within ${Math.round(timeoutMs / 1000)} s`,
     next: resolvingSteps(attempt.host, undefined),
   })
@@ -143,6 +155,7 @@ export function hangingSudo(attempt: Attempt, timeoutMs: number, output: string)
 export function unresolvedHost(attempt: Attempt, name: string, output: string): DeployError {
   return new DeployError({
     ...facts(attempt, output),
+    code: 'sudo-slow',
     message: `sudo cannot resolve ${name}, the name of its own host, and waits for DNS`,
     next: resolvingSteps(attempt.host, name),
   })

@@ -21,6 +21,7 @@ export interface Reports {
 }
 
 export interface Warning {
+  code?: string | undefined
   host?: string
   message: string
   next: string[]

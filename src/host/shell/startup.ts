@@ -67,6 +67,7 @@ export function startup(): Startup {
       if (!isSlow) return undefined
       return {
         host,
+        code: 'sudo-slow',
         message:
           name === undefined
             ? 'sudo takes several seconds to start a command'

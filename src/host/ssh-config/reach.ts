@@ -1,6 +1,6 @@
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { DeployError, HostSilent } from '../../base/errors.ts'
+import { DeployError, HostSilent, type Headline } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import { throughCommand } from './proxy-command.ts'
 
@@ -34,31 +34,48 @@ async function reachDirectly(name: string, host: string, port: number, signal: A
 /** `output` is the message of another program about this failure. */
 export function unreachable(name: string, host: string, port: number, cause: unknown, output?: string): DeployError {
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
-  const [message, next] = wordings[code] ?? [
-    `cannot be reached (${cause instanceof Error ? cause.message : code})`,
-    'see whether the host is up',
-  ]
+  const wording = wordings[code] ?? {
+    message: `cannot be reached (${cause instanceof Error ? cause.message : code})`,
+    next: 'see whether the host is up',
+  }
   return new (silences.has(code) ? HostSilent : DeployError)({
+    code: 'ssh-unreachable',
+    ...wording,
     host: name,
-    message,
     tried: `TCP connection to ${host}, port ${port}`,
     answered: output ?? code,
-    next,
     cause,
   })
 }
 
 const silences: ReadonlySet<string> = new Set(['ENOTFOUND', 'EHOSTUNREACH', 'ETIMEDOUT'])
 
-const wordings: Record<string, [message: string, next: string]> = {
-  ENOTFOUND: ['the name is not known to DNS', 'correct ssh.host (or address) in the inventory, or the DNS'],
-  EAI_AGAIN: ['the name could not be looked up: no DNS server answered', 'see whether DNS works on this machine'],
-  ECONNREFUSED: [
-    'the connection was refused: nothing listens on this port',
-    'see whether sshd runs, and whether it uses this port (ssh.port)',
-  ],
-  EHOSTUNREACH: ['no route to the host', 'see whether the host is up; a host behind a bastion needs ssh.jump'],
-  ENETUNREACH: ['no route to its network', 'see whether the network is up; a host behind a bastion needs ssh.jump'],
-  ETIMEDOUT: ['no answer', 'see whether the host is up and no firewall drops the port'],
-  ECONNRESET: ['the connection was closed immediately', 'see whether sshd runs on the host, and its log'],
+const wordings: Record<string, Headline & { next: string }> = {
+  ENOTFOUND: {
+    code: 'ssh-name-unknown',
+    message: 'the name is not known to DNS',
+    next: 'correct ssh.host (or address) in the inventory, or the DNS',
+  },
+  EAI_AGAIN: {
+    message: 'the name could not be looked up: no DNS server answered',
+    next: 'see whether DNS works on this machine',
+  },
+  ECONNREFUSED: {
+    code: 'ssh-refused',
+    message: 'the connection was refused: nothing listens on this port',
+    next: 'see whether sshd runs, and whether it uses this port (ssh.port)',
+  },
+  EHOSTUNREACH: {
+    message: 'no route to the host',
+    next: 'see whether the host is up; a host behind a bastion needs ssh.jump',
+  },
+  ENETUNREACH: {
+    message: 'no route to its network',
+    next: 'see whether the network is up; a host behind a bastion needs ssh.jump',
+  },
+  ETIMEDOUT: { message: 'no answer', next: 'see whether the host is up and no firewall drops the port' },
+  ECONNRESET: {
+    message: 'the connection was closed immediately',
+    next: 'see whether sshd runs on the host, and its log',
+  },
 }

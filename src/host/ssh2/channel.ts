@@ -116,6 +116,7 @@ export function refused(attempt: Attempt, cause: Error): SessionRefused {
   return new SessionRefused({
     host: attempt.host,
     tried: attempt.what,
+    code: 'ssh-no-session',
     message: `sshd of ${attempt.target} opened no session`,
     answered: cause.message,
     next: 'see MaxSessions in the host’s sshd_config (default 10, at least 2 are needed) and sshd’s log',

@@ -111,6 +111,7 @@ function ending(client: SshClient): Promise<Error | undefined> {
 export function silent(name: string, target: SshTarget, timeoutMs: number, hasAnswered = false): DeployError {
   return new (hasAnswered ? DeployError : HostSilent)({
     host: name,
+    code: 'ssh-unreachable',
     message: `no answer within ${timeoutMs / 1000} s`,
     tried: `SSH to ${target.user}@${target.host}, port ${target.port}`,
     next: hasAnswered

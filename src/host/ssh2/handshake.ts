@@ -96,6 +96,7 @@ export async function handshake(
 function penalised(name: string, where: string, answered: string): DeployError {
   return new DeployError({
     host: name,
+    code: 'ssh-penalised',
     message: 'sshd refuses this controller for some time, because earlier logins failed (PerSourcePenalties)',
     tried: `SSH to ${where.replace(/,$/, '')}`,
     answered: answered.trim(),
@@ -109,6 +110,7 @@ function penalised(name: string, where: string, answered: string): DeployError {
 function expired(name: string, user: string): DeployError {
   return new DeployError({
     host: name,
+    code: 'ssh-password-expired',
     message: `the password of ${user} has expired`,
     tried: 'SSH login with the password',
     next: 'log in by hand once and change the password',
@@ -118,6 +120,7 @@ function expired(name: string, user: string): DeployError {
 function brokenHandshake(name: string, where: string, cause: Error): DeployError {
   return new DeployError({
     host: name,
+    code: 'ssh-handshake-failed',
     message: 'the SSH connection broke before the login was done',
     tried: `SSH to ${where.replace(/,$/, '')}`,
     answered: cause.message,

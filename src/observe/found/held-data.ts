@@ -9,6 +9,7 @@ export function checkConverted(cluster: Cluster, name: NodeName, on: ReachedHost
   const other = on.others.find((each) => heldData(clusterOn(cluster, name), each).length > 0)
   if (other === undefined || other.isManaged === true || on.unit.loaded) return []
   return refusalOn(name, {
+    code: 'not-converted',
     message: `the member still runs as another tool has set it up, ${nameOf(other)}`,
     tried: 'look for processes that are called etcd or use our data directory',
     next: [

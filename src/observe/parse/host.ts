@@ -149,6 +149,7 @@ function twice(section: string): DeployError {
 
 function notRoot(uid: string): DeployError {
   return new DeployError({
+    code: 'not-root',
     message: 'the SSH user is not root and cannot become root',
     tried: 'id -u',
     answered: uid,

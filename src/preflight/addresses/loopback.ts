@@ -22,6 +22,7 @@ export function checkMembersReachable(cluster: Cluster, name: NodeName, seen: Ob
   return members.flatMap((member) =>
     node !== undefined && leadsBack(node, member)
       ? refusalOn(member.name, {
+          code: 'member-at-loopback',
           message: `${member.name} is at ${member.peer.address}, where ${name} cannot reach it`,
           tried: 'compare the addresses in the inventory',
           next: `etcd-deploy change-ip ${member.name} ${addressOutside(member, seen)}`,

@@ -27,6 +27,7 @@ function otherMembers(cluster: Cluster, { node, to }: Move, seen: ObservedState)
   const name = on && memberNameOn(cluster, on)
   if (name === undefined || name === node) return []
   return refusalOn(node, {
+    code: 'host-of-another',
     message: `the host that answers has the member ${name}, not ${node}`,
     tried: `look at ${to.peer.address} for ${node}`,
     next: [
@@ -76,6 +77,7 @@ function absent({ node, from, to }: Move, seen: ObservedState): Problem[] {
   if (on === undefined) return []
   return absentAddresses([to.peer.listen, to.client.listen], on).flatMap((address) =>
     refusalOn(node, {
+      code: 'address-missing',
       message: `the host does not have the address ${address}, on which etcd must listen`,
       tried: 'read the addresses of its interfaces',
       answered: on.addresses.map((each) => each.address).join(', '),

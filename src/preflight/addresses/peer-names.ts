@@ -15,6 +15,7 @@ export function peerNameProblems(cluster: Cluster, { name }: Node, on: ReachedHo
     if (whose === undefined || hasAddress(address, reached(seen, other))) return []
     const label = peer.address === other ? other : `${peer.address} (${other})`
     return refusalOn(name, {
+      code: 'peer-name-wrong',
       message: `${name} resolves ${label} to ${address}, ${whose === name ? 'its own address' : `the address of ${whose}`}`,
       tried: `getent ahosts ${peer.address}`,
       next: `correct /etc/hosts on ${name}, or the DNS: the name must lead to the address at which the others reach ${other}`,

@@ -20,6 +20,7 @@ export function checkCopiedData(cluster: Cluster, seen: ObservedState): Problem[
     // If the owner's host has other data, the addresses in the inventory differ from those in etcd, and nothing was copied.
     if (idOfOwner !== undefined && idOfOwner !== id) return []
     return refusalOn(node.name, {
+      code: 'data-copied',
       message: `${node.name} has a copy of ${owner.name}'s data, with which it cannot be a member`,
       tried: 'read the member ID in the data',
       next: `let it copy the data of the cluster as a new member: etcd-deploy member replace ${node.name}`,

@@ -29,6 +29,7 @@ export function checkDeletedData(cluster: Cluster, seen: ObservedState, among?: 
   if (hosts.length === 0) return []
   const folders = dataFolders(cluster, hosts)
   return refusalOn(hosts.join(', '), {
+    code: 'data-deleted',
     message: `the data in ${folders.all.join(' or ')} was deleted while the member runs: it still serves, but its data is lost as soon as its process ends`,
     tried: `compare the files that etcd has open with ${folders.data.join(' or ')}`,
     next: [

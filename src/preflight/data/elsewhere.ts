@@ -68,6 +68,7 @@ function elsewhere(
     is === undefined ? `remove ${keysNow} from the inventory again` : `restore ${ownKeys} in the inventory: '${is}'`
   const line = `[ "$(systemctl show -p MainPID ${service.name})" = MainPID=0 ] && ${moves(now, { data, wal }).join(' && ')}`
   return refusalOn(hosts.join(', '), {
+    code: 'data-path-changed',
     message: `${who} their ${what} in ${is ?? `${now.data}/member/wal`}, but the inventory ${says}`,
     tried: `read the settings of ${service.name}.service`,
     next: canMove

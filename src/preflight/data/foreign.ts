@@ -44,6 +44,7 @@ function foreignData(cluster: HostCluster, host: string, on: ReachedHost, cluste
   const isOurs = clusterId !== undefined && on.logIds?.clusterId === clusterId
   if (isOurs || dataOwnershipOf(cluster, on).kind !== 'foreign') return []
   return refusalOn(host, {
+    code: 'foreign-data',
     message: `${cluster.paths.data} holds the data of a member, and nothing shows that it belongs to cluster ${cluster.name}`,
     tried: `look for signs of the cluster beside ${cluster.paths.data}`,
     next: [
@@ -59,6 +60,7 @@ function dataInUse(cluster: HostCluster, host: string, on: ReachedHost): Problem
     .filter((other) => heldData(cluster, other).length > 0)
     .flatMap((other) =>
       refusalOn(host, {
+        code: 'foreign-etcd',
         message: `another etcd runs here, ${nameOf(other)}, and uses the data in ${heldData(cluster, other).join(', ')}`,
         tried: 'look for processes that are called etcd or use our data directory',
         next: `check ${pathKey(cluster, host, 'data')} and the hosts in this inventory`,

@@ -21,6 +21,7 @@ export function dataGone(
   const { data, wal } = own.paths
   const mount = unmounted(own, host).map(mountFirst)
   return refusalOn(name, {
+    code: 'data-missing',
     message: `this member's data is gone: the cluster was formed, but ${data} holds no member`,
     tried: `look into ${data}${wal === undefined ? '' : ` and ${wal}`}`,
     answered:
@@ -81,6 +82,7 @@ export function notMounted(cluster: Cluster, name: NodeName, host: ReachedHost):
   const own = clusterOn(cluster, name)
   const { data, wal } = own.paths
   return refusalOn(name, {
+    code: 'data-not-mounted',
     message: `the file system for ${wal === undefined ? data : `${data} or ${wal}`} is not mounted, so its data cannot be checked`,
     tried: 'compare /etc/fstab with what is mounted',
     next: unmounted(own, host).map(mountFirst),

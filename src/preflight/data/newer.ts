@@ -24,6 +24,7 @@ export function checkNewerData(cluster: Cluster, node: Node, seen: ObservedState
   const revision = reachedHosts(seen).find(([, on]) => isHealthy(on))?.[1].etcd?.status?.revision
   const isStopped = `[ "$(systemctl show -p MainPID ${cluster.service.name})" = MainPID=0 ]`
   return refusalOn(node.name, {
+    code: 'data-may-be-newer',
     message: `etcd does not list ${node.name} as a member, but the data on this host may be newer than the cluster's`,
     tried: "compare etcd's members with the hosts that have data of this cluster",
     answered: `etcd lists only ${names}; ${unlisted.join(', ')} ${unlisted.length === 1 ? 'has' : 'have'} data too. This happens after a start with --force-new-cluster`,

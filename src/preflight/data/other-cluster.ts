@@ -18,6 +18,7 @@ export function checkForeignData(
   if (isOurs || dataOwnershipOf(clusterOn(cluster, host), on).kind !== 'foreign') return []
   const { data } = clusterOn(cluster, host).paths
   return refusalOn(host, {
+    code: 'foreign-data',
     message: `${data} holds the data of a member, and nothing shows that it belongs to cluster ${cluster.name}`,
     tried: `look for signs of cluster ${cluster.name} in ${data} and beside it`,
     ...(on.logIds === undefined ? {} : { answered: `the data belongs to the cluster with id ${on.logIds.clusterId}` }),

@@ -48,6 +48,7 @@ export function checkUnfinished(
   const by = unfinished.controller === '' ? '' : ` by ${unfinished.controller}`
   const error = new OperationUnfinished({
     exitCode: exitCode.refused,
+    code: 'operation-unfinished',
     message: `the operation ${unfinished.name} is unfinished`,
     tried: 'look for operation records beside the inventory and on the hosts',
     answered: `started${since}${by}`,

@@ -1,5 +1,5 @@
 import { mayTakeDown, type Verdict } from '../../etcd/quorum.ts'
-import { exitCode } from '../../base/errors.ts'
+import { exitCode, type Headline } from '../../base/errors.ts'
 import type { Change } from '../../engine/playbook.ts'
 import { errorOn, refusal, type Problem } from '../../engine/problem.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -20,9 +20,10 @@ export function guard(
   if (verdict.kind !== 'refused') return undefined
   const isFull = activeAlarms(seen).some(({ kind }) => kind === 'NOSPACE')
   const because = isFull && verdict.because === 'quorum-would-be-lost' ? 'writes-have-stopped' : verdict.because
-  const { message, next } = words[because](name)
+  const { code, message, next } = words[because](name)
   const isSilent = verdict.because === 'not-known' && reachedHosts(seen).every(([, on]) => !isHealthy(on))
   const problem = errorOn(change.host, {
+    code,
     message,
     tried: `${change.what} (${change.why})`,
     answered: verdict.arithmetic,
@@ -49,6 +50,7 @@ export function guardWhileCorrupt(
   if (alarms.length === 0) return undefined
   const raisedBy = alarms.map(({ memberId }) => (memberId === '0' ? 'no particular member' : `member ${memberId}`))
   return errorOn(host, {
+    code: 'alarm-corrupt',
     message: `etcd has the alarm CORRUPT: the data of the members differs, and ${takesDown} may be the member whose data is right`,
     tried: `${what} (${why})`,
     answered: `CORRUPT of ${raisedBy.join(', ')}`,
@@ -66,6 +68,7 @@ export function checkStopWhileCorrupt(seen: ObservedState): Problem[] {
   const error = refusals.find((refusal) => refusal !== undefined)?.error
   if (error === undefined) return []
   return refusal({
+    code: 'alarm-corrupt',
     message:
       'etcd has the alarm CORRUPT: the data of the members differs, and any healthy member may have the right data',
     tried: 'read the alarms of the cluster',
@@ -82,9 +85,10 @@ const allTogether = [
 
 type Because = Extract<Verdict, { kind: 'refused' }>['because'] | 'writes-have-stopped'
 
-const words: Record<Because, (name: string) => { message: string; next: string | string[] }> = {
+const words: Record<Because, (name: string) => Headline & { next: string | string[] }> = {
   // Waiting for the missing members would keep the writes down for longer than the repair does.
   'writes-have-stopped': (name) => ({
+    code: 'downtime-needed',
     message: `${name} is needed for quorum: the alarm NOSPACE already stops the writes, and reads would stop too until it is healthy again`,
     next: [
       'allow the interruption with --allow-downtime',
@@ -92,14 +96,17 @@ const words: Record<Because, (name: string) => { message: string; next: string |
     ],
   }),
   'none-to-spare': (name) => ({
+    code: 'downtime-needed',
     message: `${name} is needed for quorum: writes would stop until it is healthy again`,
     next: 'allow the interruption with --allow-downtime',
   }),
   'quorum-would-be-lost': (name) => ({
+    code: 'quorum-at-risk',
     message: `stopping ${name} would lose quorum`,
     next: 'repair the members that are down first: etcd-deploy status lists them',
   }),
   'not-known': (name) => ({
+    code: 'health-unknown',
     message: `the health of ${name} is unknown: stopping it may lose quorum`,
     next: ['etcd-deploy status shows what is wrong with it', 'or take the risk with --allow-downtime'].join('; '),
   }),

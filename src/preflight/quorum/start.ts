@@ -14,6 +14,7 @@ export function checkStartQuorum(cluster: Cluster, seen: ObservedState, targets:
   const absent = cluster.nodes.filter(({ name }) => reached(seen, name) === undefined).map(({ name }) => name)
   const others = absent.length === 0 ? '' : ` (not reached: ${absent.join(', ')})`
   return refusal({
+    code: 'too-few-to-start',
     message: 'too few members would run for a quorum: they would wait for the others',
     tried: `start ${[...targets].join(', ')}`,
     answered: `${all.length} voters, quorum ${needed}, running ${running.length}, to be started ${started.length}${others}`,

@@ -46,6 +46,7 @@ export async function abortOperation(
     const progress = await progressOf(cluster, operation, seen)
     if (progress.kind !== 'nothing')
       throw refusedError({
+        code: 'cannot-cancel',
         message: `${name} cannot be cancelled: ${progress.why}`,
         tried: 'compare the operation record with the hosts and with the member list of etcd',
         next: progress.next,

@@ -186,6 +186,7 @@ export async function checkRecord(
   const differences = await differencesOf(cluster, operation, seen)
   if (differences.length === 0) return []
   const error = refusedError({
+    code: 'cannot-resume',
     message: `${operation.name} cannot resume: its record and the inventory differ`,
     tried: `compare the record of ${operation.name} with ${cluster.file}`,
     answered: differences.join('\n'),

@@ -75,6 +75,7 @@ function noVoter(cluster: Cluster, seen: ObservedState): DeployError {
   const all = voters(cluster, seen)
   const healthy = all.filter((voter) => voter.health === 'healthy').length
   return new DeployError({
+    code: 'no-snapshot-source',
     message: `no member can give a snapshot: quorum needs ${quorumOf(all.length)} of ${all.length} members, ${healthy} are healthy`,
     tried: 'look for a voter that answers',
     next: 'find the cause for each member: etcd-deploy status',

@@ -19,6 +19,7 @@ export function memberFailure(
     if (report === '') return scriptFailure(host, tried, { code, stderr })
     if (/^#@ still-loads$/m.test(stdout))
       return {
+        code: 'still-loading',
         message: `the member still loads its data after ${patience}, and keeps running`,
         host,
         tried,
@@ -32,6 +33,7 @@ export function memberFailure(
     const symptom = hasCrashed ? 'its process ended' : `it was not healthy after ${patience}`
     const peers = unreachedPeers(host, stdout)
     return {
+      code: peers === undefined ? (found?.code ?? 'start-failed') : 'member-cannot-dial',
       message:
         peers === undefined
           ? `the member did not become healthy: ${found?.reason ?? symptom}`

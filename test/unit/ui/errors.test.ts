@@ -67,6 +67,7 @@ describe('for people', () => {
 describe('for programs', () => {
   test('an error has its facts as fields', () => {
     expect(errorJson(portTaken)).toEqual({
+      code: 'failed',
       message: 'the peer port is taken',
       exitCode: 1,
       host: 'node2',
@@ -85,5 +86,34 @@ describe('for programs', () => {
   test('the exit code is that of the error, or 1', () => {
     expect(exitCodeOf(new DeployError({ message: 'x', exitCode: 4 }))).toBe(4)
     expect(exitCodeOf(new TypeError('x'))).toBe(1)
+  })
+})
+
+describe('the code of an error', () => {
+  const locked = new DeployError({ code: 'cluster-locked', message: 'locked', next: 'wait', exitCode: 3 })
+  const lost = new DeployError({ code: 'connection-lost', message: 'lost' })
+
+  test('is the last line of the text, if it is specific', () => {
+    expect(wordError(locked, noColors)).toBe(
+      '✖ locked\n    next      wait\n    code      cluster-locked (docs/troubleshooting.md)',
+    )
+    expect(wordError(new DeployError({ message: 'locked' }), noColors)).toBe('✖ locked')
+  })
+
+  test.each([
+    ['cluster-locked', locked],
+    ['usage', new DeployError({ message: 'x', exitCode: 2 })],
+    ['interrupted', new DeployError({ message: 'x', exitCode: 130 })],
+    ['refused', new DeployError({ code: portTaken.code, message: 'made from a failure', exitCode: 3 })],
+    ['connection-lost', new DeployErrors('the same twice', [lost, lost])],
+    ['refused', new DeployErrors('different ones', [lost, locked])],
+    ['internal-error', Object.assign(new Error('of Node.js'), { code: 'ENOENT' })],
+  ])('is %s in JSON for %s', (code, error) => {
+    expect(errorJson(error).code).toBe(code)
+  })
+
+  test('is in JSON for each of several problems', () => {
+    const { problems } = errorJson(new DeployErrors('three', [lost, locked, portTaken]))
+    expect(problems?.map(({ code }) => code)).toEqual(['connection-lost', 'cluster-locked', 'failed'])
   })
 })

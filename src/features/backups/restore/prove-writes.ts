@@ -38,6 +38,7 @@ export async function proveWrites(
   if (code === 0) return undefined
   return new DeployError({
     host: node.name,
+    code: 'restored-without-writes',
     message: 'the data is restored, but the cluster rejects writes',
     tried: 'grant a lease',
     answered: stderr.trim(),

@@ -58,6 +58,7 @@ async function describe(
     .map((entry) => quoteFileName(`${path}/${entry}`))
   const hasBackups = usage.some(({ name }) => name === cluster.backup?.directory)
   return refusalOn(host, {
+    code: 'disk-full',
     message: `${Math.floor(freeKiB / 1024)} MiB are free for ${path}; the restore needs ${Math.ceil(neededKiB / 1024)}, as it keeps the old data`,
     tried: `see what takes the space on the file system of ${path}`,
     answered: usage

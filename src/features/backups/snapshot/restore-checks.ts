@@ -21,6 +21,7 @@ export function checkNoCluster(cluster: Cluster, seen: ObservedState, formed: bo
   )
   if (!formed && held.length === 0) return []
   return refusal({
+    code: 'cluster-exists',
     message: formed
       ? 'a cluster already exists, and only --replace ends it'
       : 'a cluster already exists, but pki/ does not record it',

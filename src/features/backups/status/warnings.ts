@@ -44,6 +44,7 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
   if (newest !== undefined && newest.suspect !== null)
     problems.push(
       warningOn(host, {
+        code: 'backup-suspect',
         message: `its newest backup, ${newest.name}, is suspect: ${newest.suspect}`,
         next: ['compare the data of all members: etcd-deploy status --deep', `then save another one: ${again}`],
       }),

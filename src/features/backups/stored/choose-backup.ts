@@ -28,6 +28,7 @@ export function backupRemarks(chosen: BackupJson, all: readonly BackupJson[]): P
     ...doubtsAbout(chosen),
     ...skipped.map(({ host, name, revision, suspect }) =>
       warningOn(host, {
+        code: 'backup-suspect',
         message: `${name} has newer data (revision ${revision}), but is suspect: ${suspect}`,
         next: `to use it anyway, run the same command with ${name} instead of --latest, or recover with --from ${name}`,
       }),

@@ -28,6 +28,7 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
   const cannotTest = (cause: string): CannotTest =>
     new CannotTest({
       host,
+      code: 'snapshot-not-tested',
       message: `the snapshot was not tested, and may be good: ${cause}`,
       tried,
       next: 'fix that, then run the same command again; a restore does not need this test',

@@ -111,6 +111,7 @@ async function decide(
           if (pausedAt !== undefined)
             emit({
               type: 'warning',
+              code: 'operation-unfinished',
               message: `${unfinished.name} is unfinished`,
               next: waysOut(unfinished, unreachable(session.connections)),
             })
@@ -205,10 +206,11 @@ function refuseUnfit({ cluster }: Session, store: PkiStore, seen: ObservedState,
     refuseForbiddingCa(cluster, seen, store.ca(target))
   } catch (error) {
     if (store.next === undefined || !(error instanceof DeployError)) throw error
-    const { message, exitCode: code, next } = error
+    const { code, message, next } = error
     throw new DeployError({
+      code,
       message,
-      exitCode: code,
+      exitCode: error.exitCode,
       next: ['go back to the old CA: etcd-deploy rotate-certs --ca --abort', ...next],
     })
   }

@@ -161,10 +161,11 @@ function foreignFile(delivery: Delivery, seen: DeliverySeen, store: PkiStore | u
 
 function notRead(
   { client, machine }: Delivery,
-  { message, tried, answered, next, exitCode }: DeployError,
+  { code, message, tried, answered, next, exitCode }: DeployError,
 ): DeployError {
   return new DeployError({
     host: machine.name,
+    code,
     message: `the certificate of ${client} cannot be checked or delivered: ${message}`,
     tried,
     answered,

@@ -116,6 +116,7 @@ async function confirmUnlisted(
     ask,
     { question: `${names} ${verb} not in the inventory. ${fate}. Remove only the others?`, flag },
     refusedError({
+      code: 'member-not-in-inventory',
       message: `down would remove only ${total - ignored.length} of ${total} members, because the inventory lacks ${names}`,
       tried: "compare etcd's member list with the inventory",
       answered: `${fate}, and its host cannot join another cluster before down has cleaned it up`,

@@ -73,6 +73,7 @@ async function confirmPartialStop(
       ask,
       { question: `${[incomplete, arithmetic].filter(Boolean).join('; ')}. Continue?`, flag: '--allow-downtime' },
       refusedError({
+        code: 'quorum-at-risk',
         message: `the cluster would lose its quorum without ${names}${incomplete && `: ${incomplete}`}`,
         tried: 'count the remaining voters',
         answered: arithmetic,
