@@ -2,7 +2,7 @@ import { createReadStream, createWriteStream } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { createGunzip, createGzip } from 'node:zlib'
+import { createGzip } from 'node:zlib'
 
 import { DeployError } from '../base/errors.ts'
 import type { Architecture } from '../inventory/model.ts'
@@ -10,7 +10,7 @@ import { binaryNames, stampOf, type BinaryName, type Entry, type Stamp } from '.
 import { checkVersion } from './check-version.ts'
 import { SumsOfStream, type Sums } from './checksums.ts'
 import { checkElf } from './elf.ts'
-import { readTar, type TarEntry } from './tar.ts'
+import { readTarball, type TarEntry } from './tar.ts'
 
 export interface Unpacking {
   tarball: string
@@ -55,22 +55,14 @@ async function extract(tarball: string, folder: string, signal: AbortSignal): Pr
   const sums = new Map<BinaryName, Sums>()
   let topFolder: string | undefined
   try {
-    await pipeline(
-      createReadStream(tarball),
-      createGunzip(),
-      async (source: AsyncIterable<Uint8Array>) => {
-        for await (const entry of readTar(source)) {
-          const found = wantedName(entry)
-          if (found === undefined) continue
-          topFolder ??= found.top
-          if (sums.has(found.name) || found.top !== topFolder)
-            throw new Error(`the archive contains ${found.name} twice`)
-          if (entry.type !== '0') throw new Error(`${entry.name} is not a regular file`)
-          sums.set(found.name, await writeOut(entry, join(folder, found.name)))
-        }
-      },
-      { signal },
-    )
+    await readTarball(tarball, signal, async (entry) => {
+      const found = wantedName(entry)
+      if (found === undefined) return
+      topFolder ??= found.top
+      if (sums.has(found.name) || found.top !== topFolder) throw new Error(`the archive contains ${found.name} twice`)
+      if (!entry.isFile) throw new Error(`${entry.name} is not a regular file`)
+      sums.set(found.name, await writeOut(entry, join(folder, found.name)))
+    })
     for (const name of ['etcd', 'etcdctl'] as const)
       if (!sums.has(name)) throw new Error(`the archive has no ${name} directly in its top directory`)
   } catch (error) {

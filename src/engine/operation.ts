@@ -58,5 +58,3 @@ export function localOperationText(operation: OperationRecord): string {
 function inOrder({ name, args, finish, since, controller, told, suspended }: OperationRecord): Stored {
   return { name, args, finish, since, controller, told, ...(suspended && { beneath: inOrder(suspended) }) }
 }
-
-export { writeOperation } from '../state/record-file.ts'

@@ -1,5 +1,7 @@
 import { stripVTControlCharacters } from 'node:util'
 
+import { eastAsianWidth } from 'get-east-asian-width'
+
 /**
  * Removes terminal escapes, control characters and marks that change the reading direction from a host's text, but keeps newlines. With
  * such marks, a malicious file name could look like another one.
@@ -76,11 +78,10 @@ export function pad(text: string, width: number, align: 'left' | 'right' = 'left
 }
 
 const noColumn = /^[\p{Mn}\p{Me}\p{Cf}]$/u
-const twoColumns =
-  /^[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}]$|^\p{Emoji_Presentation}$/u
 
+/** The package string-width also joins sequences of emoji, but its tables would add 100 ms to every command. */
 function columnsOf(character: string): number {
   if (character < '\u0300') return 1
   if (noColumn.test(character)) return 0
-  return twoColumns.test(character) ? 2 : 1
+  return eastAsianWidth(character.codePointAt(0) ?? 0)
 }

@@ -298,16 +298,36 @@ describe('files of the user', () => {
   })
 
   test.each([
-    ['truncated', (whole: Buffer) => whole.subarray(0, whole.length - 40)],
-    ['not compressed', () => Buffer.from('hello')],
-    ['not a tar archive', () => gzipSync(Buffer.alloc(2048, 'x'))],
-    ['truncated before its compression', () => gzipSync(tar(both).subarray(0, 530))],
-  ])('a tarball that is %s is refused', async (_, damage) => {
+    ['truncated', (whole: Buffer) => whole.subarray(0, whole.length - 40), 'unexpected end of file'],
+    ['not compressed', () => Buffer.from('hello'), 'incorrect header check'],
+    ['not a tar archive', () => gzipSync(Buffer.alloc(2048, 'x')), 'the file is not a tar archive, or is damaged'],
+    [
+      'truncated before its compression',
+      () => gzipSync(tar(both).subarray(0, 530)),
+      'the archive ends in the middle of a file',
+    ],
+    ['without a valid size', () => withSize(Buffer.from('zzzzzzzzzzz\0')), 'the archive has an invalid file size'],
+    [
+      'too large',
+      () => withSize(Buffer.from('800000000000000200000000', 'hex')),
+      'the archive contains a file of 8 GiB or more',
+    ],
+  ])('a tarball that is %s is refused', async (_, damage, answer) => {
     const path = join(await temporaryFolder(), 'etcd.tar.gz')
     await writeFile(path, damage(release(version)))
     const error = await failure(get({ kind: 'file', path }, await temporaryFolder()))
     expect(error.message).toContain('not a complete release of etcd')
+    expect(error.answered).toBe(answer)
   })
+
+  function withSize(field: Buffer): Buffer {
+    const archive = tar(both)
+    field.copy(archive, 124)
+    archive.fill(' ', 148, 156)
+    const sum = archive.subarray(0, 512).reduce((all, byte) => all + byte)
+    archive.write(`${sum.toString(8).padStart(6, '0')}\0`, 148)
+    return gzipSync(archive)
+  }
 
   test('names in pax headers are supported', async () => {
     const record = ' path=top/etcd\n'
