@@ -72,7 +72,7 @@ test('commands that look at the cluster name every member', async () => {
 
 test('certificates are issued, exported, revoked and renewed', async () => {
   await run('certs issue', ['app', '--out', 'issued'])
-  await run('certs export', ['app', '--out', 'exported'])
+  await run('certs export', ['app', '--format', 'pem', '--out', 'exported'])
   const [issued, exported] = ['issued', 'exported'].map((to) => readFileSync(join(site.folder, to, 'app.crt'), 'utf8'))
   expect(exported).toBe(issued)
   await run('certs revoke', ['app', '--yes'])
