@@ -80,4 +80,4 @@ export {
   archiveData as setDataAside,
   /** @deprecated `disableMember` */
   disableMember as stopForGood,
-} from '../steps/uninstall.ts'
+} from '../features/cluster/down/steps.ts'

@@ -10,9 +10,9 @@ import type { SnapshotStatusJson } from '../features/backups/snapshot/status.ts'
 import type { SpaceJson } from '../features/space/report.ts'
 import type { ClusterStatus } from '../features/status/model.ts'
 import type { HostLine } from '../ui/host-lines.ts'
-import type { InventoryJson } from '../ui/inventory-text.ts'
+import type { InventoryJson } from '../features/cluster/inventory/text.ts'
 import type { ErrorLine, EventLine, WarningLine } from '../ui/json.ts'
-import type { PlanJson } from '../ui/plan-text.ts'
+import type { PlanJson } from '../features/cluster/plan-text.ts'
 
 /** The type of each line that a command prints with `--json`. Every key becomes a JSON Schema of that name (json-schemas.ts). */
 export interface JsonOutput {

@@ -1,12 +1,12 @@
 import type { Change, Stage, Step } from '../engine/playbook.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
-import type { CaTarget } from './ca-stages.ts'
+import type { CaTarget } from '../features/certificates/rotate/ca-stages.ts'
 import type { FileWant } from './file.ts'
 import type { ObservedState, ReachedHost } from '../observe/state.ts'
 import type { SnapshotStatus } from '../etcd/snapshot-status.ts'
 import type { Formation } from './formation.ts'
-import type { AddressTarget } from './address-stages.ts'
-import type { TlsTarget } from './tls-stages.ts'
+import type { AddressTarget } from '../features/addresses/stages.ts'
+import type { TlsTarget } from '../features/certificates/tls-enable/tls-stages.ts'
 
 /** The desired state of all hosts, computed from the inventory, `pki/` and the formation of the cluster. */
 export interface DesiredState {

@@ -1,4 +1,4 @@
-import type { FoundMember } from '../etcd/found/member.ts'
+import type { FoundMember } from '../etcd/found-member.ts'
 import type { Secret } from '../base/secret.ts'
 import type { ClientCertificateOptions, SubjectOptions } from './define.ts'
 

@@ -1,10 +1,10 @@
 import type { EndpointStatus, MemberEntry } from '../etcd/etcdctl-output.ts'
-import type { FoundMember } from '../etcd/found/member.ts'
+import type { FoundMember } from '../etcd/found-member.ts'
 import type { LogIds } from '../etcd/log-ids.ts'
 import type { Architecture, NodeName } from '../inventory/model.ts'
 import type { OperationRecord } from '../engine/operation.ts'
-import type { RecoverySeen } from './probe/redirects.ts'
-import type { UpgradeSeen } from './probe/upgrade.ts'
+import type { RecoverySeen } from '../features/addresses/probe.ts'
+import type { UpgradeSeen } from '../features/upgrade/probe.ts'
 
 /** The observed state: one record for each host, and the cluster as the reachable members report it. */
 export interface ObservedState {

@@ -1,4 +1,4 @@
-import type { CaRotation } from '../desired/ca-stages.ts'
+import type { CaRotation } from '../features/certificates/rotate/ca-stages.ts'
 import type { Renewal } from '../desired/renewal.ts'
 import type { RemovedMember, SnapshotWanted } from '../desired/state.ts'
 import type { Emit } from '../engine/events.ts'

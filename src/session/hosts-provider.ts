@@ -7,7 +7,7 @@ import { etcdProbe, hostProbe } from '../observe/probe/host.ts'
 import { readHost } from '../observe/parse/host.ts'
 import type { ObservedState } from '../observe/state.ts'
 import { unreachableProblems } from '../preflight/unreachable.ts'
-import { checkUnfinished, unfinishedOperation } from '../preflight/operation/unfinished.ts'
+import { checkUnfinished, unfinishedOperation } from '../preflight/unfinished.ts'
 import type { DesiredState } from '../desired/state.ts'
 
 export type HostsProvider = Provider<DesiredState, ObservedState>

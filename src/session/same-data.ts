@@ -3,7 +3,7 @@ import type { SeeContext } from '../observe/hosts.ts'
 import { compareHashes, hasDifferences, type Integrity } from '../observe/integrity/compare-hashes.ts'
 import { readHashes } from '../observe/integrity/read-hashes.ts'
 import type { ObservedState } from '../observe/state.ts'
-import { hashesText } from '../features/status/text/hashes-text.ts'
+import { hashesText } from '../observe/integrity/hashes-text.ts'
 
 /** Refuses a change if the data of the members differs. A member that cannot be compared causes a warning. */
 export async function checkSameData(context: SeeContext, seen: ObservedState): Promise<Problem[]> {

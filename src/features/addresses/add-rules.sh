@@ -10,7 +10,7 @@ while [ $# -ge 5 ]; do
   case $1 in
   alias)
     number=$((${number:-0} + 1))
-    . ../../observe/network/find-proxy.sh
+    . ./find-proxy.sh
     case $2 in
     *:*) ip addr add "$2/128" dev lo nodad 2>/dev/null || : ;;
     *) ip addr add "$2/32" dev lo label "$label" 2>/dev/null || : ;;

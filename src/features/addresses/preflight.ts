@@ -1,4 +1,4 @@
-import { moving } from '../../desired/address-stages.ts'
+import { moving } from './stages.ts'
 import { refuseForbiddingCa } from '../../desired/ca-limits.ts'
 import { refuseClockBefore, refuseWrongClock } from '../../desired/issue-times.ts'
 import { addressesOf, type Move } from '../../inventory/move.ts'

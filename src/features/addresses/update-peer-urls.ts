@@ -1,6 +1,6 @@
 import { peerUrl } from '../../etcd/urls.ts'
 import type { Node } from '../../inventory/model.ts'
-import { isKnownAtNew, listensAtNew } from '../../desired/address-stages.ts'
+import { isKnownAtNew, listensAtNew } from './stages.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { isHealthy, memberOfNode, withPeerUrl, memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'

@@ -1,4 +1,4 @@
-import type { Starter } from '../../etcd/found/member.ts'
+import type { Starter } from '../../etcd/found-member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { ReachedHost } from '../../observe/state.ts'

@@ -1,6 +1,6 @@
 import { usageError, type ExitCode } from '../../base/errors.ts'
 import { toExitCode } from '../../session/print-error.ts'
-import type { ConvertOptions } from './convert.ts'
+import type { ConvertOptions } from './conversion/convert.ts'
 import type { LookOptions } from './look.ts'
 
 export interface AdoptOptions extends LookOptions, ConvertOptions {
@@ -14,8 +14,8 @@ export async function adopt(addresses: readonly string[], options: AdoptOptions)
   const isChange = options.convert === true || options.revert !== undefined
   const wrong = misuse(addresses, options, isChange)
   if (wrong !== undefined) return toExitCode(options, () => Promise.reject(wrong))
-  if (options.convert === true) return (await import('./convert.ts')).convert(options)
-  if (options.revert !== undefined) return (await import('./revert.ts')).revert(options.revert, options)
+  if (options.convert === true) return (await import('./conversion/convert.ts')).convert(options)
+  if (options.revert !== undefined) return (await import('./revert/revert.ts')).revert(options.revert, options)
   return (await import('./look.ts')).look(addresses, options)
 }
 

@@ -1,11 +1,11 @@
 import { refusedError } from '../../base/errors.ts'
-import type { FoundMembers } from './found/during-adoption.ts'
+import type { FoundMembers } from './during-adoption.ts'
 import { namedInventory, type CommonOptions } from '../../session/options.ts'
-import { askForConsent, type ConsentOptions } from './consent.ts'
-import { accessOption, compareMembers, futurePki } from './differences.ts'
-import { pairsOf } from './found-members.ts'
-import { tlsObstacles } from './tls-obstacles.ts'
-import { unknownIssuer } from './unkept.ts'
+import { askForConsent, type ConsentOptions } from './differences/consent.ts'
+import { accessOption, compareMembers, futurePki } from './differences/differences.ts'
+import { pairsOf } from './survey/found-members.ts'
+import { tlsObstacles } from './obstacles/tls-obstacles.ts'
+import { unknownIssuer } from './obstacles/unkept.ts'
 
 /** A member that is replaced before the conversion runs as the inventory says. So it must not admit other clients than the running ones do. */
 export async function confirmReplacement(

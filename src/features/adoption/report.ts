@@ -1,12 +1,12 @@
-import { starterText } from '../../etcd/found/member.ts'
+import { starterText } from '../../etcd/found-member.ts'
 import { atLeast } from '../../etcd/versions.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
 import { caKeyOf } from '../../observe/found/access.ts'
 import { v2Sentence } from '../../observe/v2-keys.ts'
-import { differenceLines } from './difference-lines.ts'
-import type { Difference } from './differences.ts'
-import type { Obstacle } from './obstacles.ts'
-import { clientPortOf, versionOf, type Survey } from './survey.ts'
+import { differenceLines } from './differences/difference-lines.ts'
+import type { Difference } from './differences/differences.ts'
+import type { Obstacle } from './obstacles/obstacles.ts'
+import { clientPortOf, versionOf, type Survey } from './survey/survey.ts'
 
 /** The output of `adopt --json`. */
 export interface AdoptJson {

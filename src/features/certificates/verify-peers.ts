@@ -7,7 +7,7 @@ import type { Host } from '../../host/host.ts'
 import type { Node } from '../../inventory/model.ts'
 import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
 import { memberLeafName } from '../../desired/certificate-names.ts'
-import { askVersion } from '../../observe/ask-version.ts'
+import { askVersion } from './ask-version.ts'
 import { shakeHands } from '../../observe/network/tls-handshake.ts'
 import type { SeeContext } from '../../observe/hosts.ts'
 

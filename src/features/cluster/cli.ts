@@ -29,24 +29,24 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   changing(root.command('up'), ['up', 'up inventory.ts', 'up --yes --json'])
     .description('create the cluster, or change it to match the inventory')
     .argument('[inventory]', 'inventory file')
-    .action(async (file, options) => end(await (await import('./up/command.ts')).up(withFile(options, file))))
+    .action(async (file, options) => end(await (await import('./up.ts')).up(withFile(options, file))))
 
   withHostOptions(root.command('plan'), ['plan', 'plan inventory.ts --detailed-exitcode'])
     .description('show the changes that up would make, with diffs')
     .argument('[inventory]', 'inventory file')
     .option('--on <nodes>', 'show only the changes on these nodes (names, separated by commas)')
     .option('--detailed-exitcode', 'exit with code 4 if there are changes')
-    .action(async (file, options) => end(await (await import('./plan/command.ts')).plan(withFile(options, file))))
+    .action(async (file, options) => end(await (await import('./plan.ts')).plan(withFile(options, file))))
 
   changing(root.command('restart'), ['restart', 'restart inventory.ts --on node2'])
     .description('restart the members one at a time, the leader last')
     .argument('[inventory]', 'inventory file')
-    .action(async (file, options) => end(await (await import('./restart/command.ts')).restart(withFile(options, file))))
+    .action(async (file, options) => end(await (await import('./restart.ts')).restart(withFile(options, file))))
 
   changing(root.command('stop'), ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
     .description('stop the cluster, or with --on some members; they start again when their hosts boot')
     .argument('[inventory]', 'inventory file')
-    .action(async (file, options) => end(await (await import('./stop/command.ts')).stop(withFile(options, file))))
+    .action(async (file, options) => end(await (await import('./stop.ts')).stop(withFile(options, file))))
 
   withHostOptions(root.command('start'), ['start', 'start inventory.ts', 'start --on node1,node2'])
     .description('start all stopped members at once, and wait until they are healthy')
@@ -55,7 +55,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       '--on <nodes>',
       'start only these nodes (names, separated by commas); the other hosts count only for the quorum',
     )
-    .action(async (file, options) => end(await (await import('./start/command.ts')).start(withFile(options, file))))
+    .action(async (file, options) => end(await (await import('./start.ts')).start(withFile(options, file))))
 
   withHostOptions(root.command('down'), ['down', 'down inventory.ts --yes', 'down --without node3'])
     .description('remove the cluster from its hosts; its data is renamed, not deleted')

@@ -2,7 +2,7 @@ import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { memberList, memberOfNode } from '../../observe/members.ts'
 import type { ObservedState } from '../../observe/state.ts'
-import { leaverRecorded } from '../../preflight/removed-member.ts'
+import { leaverRecorded } from './removed-member.ts'
 import {
   finishLine,
   nothingChanged,

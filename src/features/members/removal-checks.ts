@@ -4,7 +4,7 @@ import { withoutNode } from '../../inventory/without-node.ts'
 import { checkQuorumToRemove } from '../../preflight/quorum/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import type { RemovedMember } from '../../desired/state.ts'
-import { removedHostProblems } from '../../preflight/removed-host.ts'
+import { removedHostProblems } from './removed-host.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
 /**

@@ -4,7 +4,7 @@ import { seeHosts } from '../../observe/hosts.ts'
 import { reached } from '../../observe/state.ts'
 import { isSamePlace, type EndedMember } from '../../pki/state.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
-import { endMembers } from '../../session/end-members.ts'
+import { endMembers } from '../cluster/down/end-members.ts'
 import { forgetHost } from '../../session/forget-ended.ts'
 import type { Session } from '../../session/session.ts'
 

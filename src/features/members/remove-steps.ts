@@ -5,7 +5,7 @@ import { reachedHosts, reached, type ObservedState } from '../../observe/state.t
 import type { DesiredState, EtcdStep, EtcdStage } from '../../desired/state.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { nextWave } from '../../engine/plan.ts'
-import { removedHostProblems } from '../../preflight/removed-host.ts'
+import { removedHostProblems } from './removed-host.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
 /** Puts the removal of the old member before the stages of the new one. Until it has left, its state must not count for the new one. */

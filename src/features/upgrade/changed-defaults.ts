@@ -1,4 +1,4 @@
-import type { UpgradePath } from '../../desired/upgrade-path.ts'
+import type { UpgradePath } from './upgrade-path.ts'
 import { defaultOf, flagIn } from '../../etcd/flag-defaults.ts'
 import { flags } from '../../etcd/flags.ts'
 import type { Cluster } from '../../inventory/model.ts'

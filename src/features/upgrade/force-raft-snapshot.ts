@@ -6,7 +6,7 @@ import { hostChange } from '../../steps/host-change.ts'
 import { restartStep } from '../../steps/rolling-restart.ts'
 import { reached, reachedHosts, withHost, type ReachedHost, type ObservedState } from '../../observe/state.ts'
 import type { DesiredMember, DesiredState, EtcdStep, EtcdStage } from '../../desired/state.ts'
-import { releaseOf } from '../../desired/upgrade-path.ts'
+import { releaseOf } from './upgrade-path.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { hasV2Content, stopAtV2Content } from './v2-keys.ts'
 

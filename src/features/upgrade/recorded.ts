@@ -1,5 +1,5 @@
 import type { OperationRecord } from '../../engine/operation.ts'
-import { releaseOf, wayRecorded } from '../../desired/upgrade-path.ts'
+import { releaseOf, wayRecorded } from './upgrade-path.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import { finishLine, progressOnHosts, type Progress, type RecordedOperation } from '../../session/operation/recorded.ts'

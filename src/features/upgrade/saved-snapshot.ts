@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { snapshotStatus } from '../../etcd/snapshot-status.ts'
 import { atLeast, minorSeries, sameSeries } from '../../etcd/versions.ts'
-import type { UpgradePath } from '../../desired/upgrade-path.ts'
+import type { UpgradePath } from './upgrade-path.ts'
 import type { Session } from '../../session/session.ts'
 
 /** If only a restore leads back to a release, finds the newest valid snapshot that a command has saved of its minor version. */

@@ -15,7 +15,7 @@ import {
   type ObservedState,
 } from '../../observe/state.ts'
 import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '../../desired/state.ts'
-import { releaseOf } from '../../desired/upgrade-path.ts'
+import { releaseOf } from './upgrade-path.ts'
 
 /**
  * Upgrades running members one at a time, the leader last. Each member gets the staged binaries at its restart, and is rolled back if it

@@ -1,3 +1,3 @@
 # Installs the remaining staged binaries after an interrupted restart.
-. ../../steps/scripts/take-next.sh
+. ./take-next.sh
 take_next

@@ -1,5 +1,5 @@
 import type { EtcdStep } from '../../desired/state.ts'
-import { releaseOf, type UpgradePath } from '../../desired/upgrade-path.ts'
+import { releaseOf, type UpgradePath } from './upgrade-path.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { exitCode } from '../../base/errors.ts'

@@ -1,4 +1,4 @@
-import type { Starter } from '../../etcd/found/member.ts'
+import type { Starter } from '../../etcd/found-member.ts'
 import { readLogIds, type LogIds } from '../../etcd/log-ids.ts'
 import { withoutUtf16 } from '../../base/text-file.ts'
 import { sharedWith, taskOf } from './shared-unit.ts'

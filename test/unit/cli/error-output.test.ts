@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { CommonOptions } from '../../../src/session/options.ts'
-import { plan } from '../../../src/features/cluster/plan/command.ts'
+import { plan } from '../../../src/features/cluster/plan.ts'
 import { snapshotSave } from '../../../src/features/backups/snapshot/save.ts'
 import { status } from '../../../src/features/status/command.ts'
-import { up } from '../../../src/features/cluster/up/command.ts'
+import { up } from '../../../src/features/cluster/up.ts'
 
 const missing = '/nowhere/inventory.ts'
 let output: { stdout: string; stderr: string }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { layoutOf } from '../../../src/etcd/layout.ts'
-import { downProvider } from '../../../src/session/down-provider.ts'
+import { downProvider } from '../../../src/features/cluster/down/provider.ts'
 import type { FileSeen, HostSeen, OtherEtcd, ReachedHost } from '../../../src/observe/state.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { up } from '../../../src/features/cluster/up/command.ts'
+import { up } from '../../../src/features/cluster/up.ts'
 
 let folder: string
 let stdout = ''

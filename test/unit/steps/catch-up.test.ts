@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { failIfFull } from '../../../src/features/cluster/start/command.ts'
+import { failIfFull } from '../../../src/features/cluster/start.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import type { FileSeen, ObservedState, ReachedHost } from '../../../src/observe/state.ts'

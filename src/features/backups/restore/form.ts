@@ -8,7 +8,7 @@ import { DeployError, DeployErrors, refusedError } from '../../../base/errors.ts
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot-status.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { deliverIfAny } from '../../clients/delivery/if-any.ts'
-import { endMembers } from '../../../session/end-members.ts'
+import { endMembers } from '../../cluster/down/end-members.ts'
 import type { RunAbout } from '../../../session/operation/run.ts'
 import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
 import { runStages, warnOfUnfinished } from '../../../session/run-stages.ts'

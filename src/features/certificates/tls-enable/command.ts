@@ -1,6 +1,6 @@
 import type { ExitCode } from '../../../base/errors.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
-import { isHttps } from '../../../desired/tls-stages.ts'
+import { isHttps } from './tls-stages.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'

@@ -1,5 +1,5 @@
 import type { OperationRecord } from '../../../engine/operation.ts'
-import { isHttps } from '../../../desired/tls-stages.ts'
+import { isHttps } from './tls-stages.ts'
 import { envValues } from '../../../etcd/env-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'

@@ -3,7 +3,7 @@ import { DeployError } from '../../../base/errors.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
-import { hasOwnBinaries } from '../../../steps/uninstall.ts'
+import { hasOwnBinaries } from './steps.ts'
 
 /** Gets the binaries that `down` would delete to the controller, as a restore needs them. Returns true if they must stay on the hosts instead. */
 export async function lacksBinaries({ cluster, emit, signal }: Session, seen: ObservedState): Promise<boolean> {

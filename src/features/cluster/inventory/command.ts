@@ -4,7 +4,7 @@ import { openInventory } from '../../../inventory/load.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { colorsOf } from '../../../ui/colors.ts'
-import { inventoryJson, inventoryText } from '../../../ui/inventory-text.ts'
+import { inventoryJson, inventoryText } from './text.ts'
 import { cleanLine } from '../../../ui/text.ts'
 
 /** Prints the effective inventory, without connecting to hosts or reading secrets. */

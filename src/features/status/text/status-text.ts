@@ -1,6 +1,6 @@
 import type { ClusterStatus, MemberStatus } from '../model.ts'
 import type { Colors } from '../../../ui/colors.ts'
-import { hashesText } from './hashes-text.ts'
+import { hashesText } from '../../../observe/integrity/hashes-text.ts'
 import { headline } from './status-headline.ts'
 import { statusTable, type Shown } from './status-table.ts'
 import { cleanLine } from '../../../ui/text.ts'

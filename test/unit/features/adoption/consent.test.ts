@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { askForConsent, type ConsentOptions } from '../../../../src/features/adoption/consent.ts'
-import type { Difference } from '../../../../src/features/adoption/differences.ts'
+import { askForConsent, type ConsentOptions } from '../../../../src/features/adoption/differences/consent.ts'
+import type { Difference } from '../../../../src/features/adoption/differences/differences.ts'
 import type { RunEvent } from '../../../../src/engine/events.ts'
 import type { AskPerson } from '../../../../src/ui/ask.ts'
 import { minimal, resolved } from '../../inventory/samples.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { obstaclesTo } from '../../../../src/features/adoption/obstacles.ts'
+import { obstaclesTo } from '../../../../src/features/adoption/obstacles/obstacles.ts'
 import { envName } from '../../../../src/etcd/env-line.ts'
 import { defaultOf } from '../../../../src/etcd/flag-defaults.ts'
 import { flags, hasFlag, type Flag } from '../../../../src/etcd/flags.ts'

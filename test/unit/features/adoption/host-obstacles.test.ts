@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { hostNotes, hostObstacles } from '../../../../src/features/adoption/host-obstacles.ts'
+import { hostNotes, hostObstacles } from '../../../../src/features/adoption/obstacles/host-obstacles.ts'
 import type { FoundEtcd } from '../../../../src/observe/found/etcd.ts'
 import { found, survey } from './samples.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { checkLines, differencesIn } from '../../../../src/features/adoption/outside-view.ts'
-import type { FoundMember } from '../../../../src/etcd/found/member.ts'
+import { checkLines, differencesIn } from '../../../../src/features/adoption/conversion/outside-view.ts'
+import type { FoundMember } from '../../../../src/etcd/found-member.ts'
 
 const member: FoundMember = {
   pid: '7',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { confirmReadmitted } from '../../../../src/features/adoption/readmitted.ts'
+import { confirmReadmitted } from '../../../../src/features/adoption/revert/readmitted.ts'
 
 const declining = { confirm: () => Promise.resolve(false) }
 const revoked = [{ serial: '11' }, { serial: '22' }]

@@ -1,4 +1,4 @@
-import type { Survey, SurveyedMember } from '../../../../src/features/adoption/survey.ts'
+import type { Survey, SurveyedMember } from '../../../../src/features/adoption/survey/survey.ts'
 import type { FoundEtcd } from '../../../../src/observe/found/etcd.ts'
 
 /** A member without TLS, as a guide leaves it. */

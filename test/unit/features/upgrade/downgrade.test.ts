@@ -5,7 +5,7 @@ import {
   downgradeStage,
   enableDowngrade,
 } from '../../../../src/features/upgrade/downgrade.ts'
-import { turned, wayArguments, wayRecorded, wayTo } from '../../../../src/desired/upgrade-path.ts'
+import { turned, wayArguments, wayRecorded, wayTo } from '../../../../src/features/upgrade/upgrade-path.ts'
 import { allWaves } from '../../../../src/engine/plan.ts'
 import type { EndpointStatus } from '../../../../src/etcd/etcdctl-output.ts'
 import type { ObservedState } from '../../../../src/observe/state.ts'

@@ -1,0 +1,36 @@
+import type { Probe, ProbeOutput } from '../../engine/playbook.ts'
+import type { HostCluster } from '../../inventory/model.ts'
+import { translationNames } from './redirect-rules.ts'
+import { shellFile } from '../../base/shell-file.ts'
+
+/** Facts about a host that are read only while members that lost each other's addresses are reconnected. */
+export interface RecoverySeen {
+  /** The tools that can redirect addresses on the host: `iptables`, `ip6tables`, `nft`, or `alias`, which uses systemd's socket proxy. */
+  tools: string[]
+  /** The tools that have redirects of ours. */
+  chains: string[]
+  /** `TOOL OLD PORT NEW NEWPORT`. */
+  rules: string[]
+  /** The size of the member's data. */
+  dataKiB: number
+}
+
+export function recoveryProbe(cluster: HostCluster): Probe {
+  const { data, wal = '' } = cluster.paths
+  const { chain, table, label } = translationNames(cluster)
+  return { name: 'recovery', script: { text: probe, args: [chain, table, label, data, wal] } }
+}
+
+export function readRecovery(output: ProbeOutput | undefined): RecoverySeen | undefined {
+  if (output === undefined) return undefined
+  const words = output.stdout.split('\n').map((line) => line.split(' '))
+  const of = (name: string): string[] => words.filter(([word]) => word === name).map((line) => line.slice(1).join(' '))
+  return {
+    tools: of('tool'),
+    chains: of('chain'),
+    rules: of('rule').map((line) => line.replaceAll(/\/(32|128)(?= )/g, '').replace(/\[?([^ \]]*)\]?:(\d+)$/, '$1 $2')),
+    dataKiB: of('size').reduce((sum, size) => sum + Number(size), 0),
+  }
+}
+
+const probe = shellFile(import.meta.url, './probe.sh')

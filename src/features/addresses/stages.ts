@@ -1,0 +1,102 @@
+import { nextWave } from '../../engine/plan.ts'
+import type { Stage, Step } from '../../engine/playbook.ts'
+import { peerUrl } from '../../etcd/urls.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import type { Move } from '../../inventory/move.ts'
+import { isHealthy, memberOfNode } from '../../observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { DesiredState } from '../../desired/state.ts'
+
+const targets = [
+  'certificates name both',
+  'at the new address',
+  'find each other',
+  'known at the new address',
+  'no translation',
+  'nothing names the old',
+] as const
+
+/** The goal of one stage while members change their addresses. */
+export type AddressTarget = (typeof targets)[number]
+
+export function isAddressTarget(target: string | undefined): target is AddressTarget {
+  return (targets as readonly (string | undefined)[]).includes(target)
+}
+
+/** Returns the cluster with the new addresses. Until the last stage, certificates also contain the old ones. */
+export function moving(
+  cluster: Cluster,
+  moves: readonly Move[],
+  target: AddressTarget = 'certificates name both',
+): Cluster {
+  const named = target !== 'nothing names the old'
+  const nodes = cluster.nodes.map((node) => {
+    const move = moves.find((each) => each.node === node.name)
+    return move === undefined ? node : { ...node, ...move.to, formerly: { ...move.from, named } }
+  })
+  return { ...cluster, nodes }
+}
+
+export interface AddressStage {
+  name: string
+  target: AddressTarget
+  steps: readonly Step<DesiredState, ObservedState>[]
+}
+
+/**
+ * The listen addresses of the running processes and etcd's member list show whether a stage is reached. The last stage never counts as
+ * reached, so it always runs.
+ */
+export function addressStages(stages: readonly AddressStage[]): Stage<DesiredState, ObservedState, AddressTarget>[] {
+  return stages.map((stage) => ({
+    ...stage,
+    reached: (want, seen) => reaches[stage.target](want, seen, stage.steps),
+    ...(waitsForMembers.includes(stage.target) ? { waitUntilReached: true as const } : {}),
+  }))
+}
+
+/** The stages after these remove the way to the old address, so they must wait. */
+const waitsForMembers: readonly AddressTarget[] = ['at the new address', 'known at the new address']
+
+const reaches: Record<
+  AddressTarget,
+  (want: DesiredState, seen: ObservedState, steps: AddressStage['steps']) => boolean
+> = {
+  'certificates name both': (want, seen, steps) => nextWave(steps, want, seen).length === 0,
+  'at the new address': (want, seen) =>
+    movers(want).every((node) => servesAtNew(want, seen, node) && isKnownAtNew(want, seen, node)),
+  'find each other': (want, seen) =>
+    want.cluster.nodes.every(({ name }) => isHealthy(reached(seen, name))) &&
+    movers(want).every((node) => servesAtNew(want, seen, node)),
+  'known at the new address': (want, seen) => movers(want).every((node) => isKnownAtNew(want, seen, node)),
+  'no translation': (want, seen) =>
+    movers(want).every((node) => isKnownAtNew(want, seen, node)) &&
+    reachedHosts(seen).every(([, on]) => on.recovery?.chains.length === 0),
+  'nothing names the old': () => false,
+}
+
+function movers({ cluster }: DesiredState): Node[] {
+  return cluster.nodes.filter(({ formerly }) => formerly !== undefined)
+}
+
+function servesAtNew(want: DesiredState, seen: ObservedState, { name }: Node): boolean {
+  const on = reached(seen, name)
+  return isHealthy(on) && listensAtNew(want, on?.process?.environment, name)
+}
+
+/** Checks the environment of the running process, as it ignores later changes of its files. */
+export function listensAtNew(
+  { members }: DesiredState,
+  running: Readonly<Record<string, string>> | undefined,
+  name: string,
+): boolean {
+  const wanted = members.get(name)?.environment
+  return urls.every((variable) => running?.[variable] !== undefined && running[variable] === wanted?.[variable])
+}
+
+const urls = ['ETCD_LISTEN_PEER_URLS', 'ETCD_LISTEN_CLIENT_URLS', 'ETCD_ADVERTISE_CLIENT_URLS']
+
+export function isKnownAtNew({ cluster }: DesiredState, seen: ObservedState, node: Node): boolean {
+  const known = memberOfNode(cluster, node.name, seen)
+  return known?.peerUrls.length === 1 && known.peerUrls[0] === peerUrl(cluster, node)
+}

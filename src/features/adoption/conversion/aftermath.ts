@@ -1,0 +1,138 @@
+import { starterText } from '../../../etcd/found-member.ts'
+import type { Cluster, NodeName } from '../../../inventory/model.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { Session } from '../../../session/session.ts'
+import { holdPackages, renewApiserverClient } from './offers.ts'
+import { caKeyOf } from '../../../observe/found/access.ts'
+
+/** After a conversion: what could still destroy the cluster, what its clients need, and where copies of the CA's key are. */
+export async function tellAfterwards(
+  session: Session,
+  etcds: ReadonlyMap<NodeName, FoundEtcd>,
+  seen: ObservedState,
+  isForPeople: boolean,
+): Promise<void> {
+  const { cluster, emit, answer } = session
+  const left = reachedHosts(seen).flatMap(([name, on]) => (on.found === undefined ? [] : [name]))
+  if (left.length > 0)
+    emit({ type: 'note', message: `not converted yet: ${left.join(', ')}; continue with: etcd-deploy adopt --convert` })
+  const store = await session.state.openPkiToSign()
+  const packages = [...new Set(reachedHosts(seen).flatMap(([, on]) => (on.packages ?? []).map(({ name }) => name)))]
+  const isHeld = await holdPackages(session, packages)
+  const isKubeadm = [...etcds.values()].some(({ starter }) => starter.kind === 'manifest')
+  const isRenewed = isKubeadm && store !== undefined && (await renewApiserverClient(session, store, seen))
+  for (const { message, next } of dangers([...etcds.values()], { packages, isHeld, isRenewed }))
+    emit({ type: 'warning', message, next })
+  if (isKubeadm && isForPeople) answer(kubeadmConfig(cluster))
+  else if (isKubeadm) emit({ type: 'note', message: kubeadmConfig(cluster) })
+  const keys = [...etcds].flatMap(([name, etcd]) => {
+    const key = caKeyOf(etcd)?.key
+    return key === undefined ? [] : [`${name}: ${key}`]
+  })
+  if (store !== undefined && !store.canIssue)
+    emit({
+      type: 'warning',
+      message: `the key of the CA is lost, so the present certificates cannot be renewed${firstExpiry(etcds)}`,
+      next: ['replace the CA before that day, without downtime: etcd-deploy rotate-certs --ca'],
+    })
+  else if (keys.length > 0)
+    emit({
+      type: 'note',
+      message: `copies of the key of the CA remain on the hosts (${keys.join('; ')}); delete them when no other tool needs them`,
+    })
+  emit({
+    type: 'note',
+    message: `to return a member to its previous tool: etcd-deploy adopt --revert ${[...etcds.keys()][0] ?? 'NODE'}`,
+  })
+}
+
+function firstExpiry(etcds: ReadonlyMap<NodeName, FoundEtcd>): string {
+  const times = [...etcds.values()].flatMap(({ certificates }) =>
+    certificates.flatMap(({ chain }) => chain.filter(({ isCa }) => !isCa).map(({ notAfter }) => notAfter.getTime())),
+  )
+  // A resumed run may find all members converted already.
+  return times.length === 0
+    ? ''
+    : `; the first one expires on ${new Date(Math.min(...times)).toISOString().slice(0, 10)}`
+}
+
+interface Danger {
+  message: string
+  next: string[]
+}
+
+/** Commands of the previous tools that delete data or start a second etcd. */
+function dangers(
+  all: readonly FoundEtcd[],
+  { packages, isHeld, isRenewed }: { packages: readonly string[]; isHeld: boolean; isRenewed: boolean },
+): Danger[] {
+  const isKubeadm = all.some(({ starter }) => starter.kind === 'manifest')
+  const isKubespray = all.some(({ settings }) => /\/etc\/ssl\/etcd\/ssl\//.test(settings['cert-file'] ?? ''))
+  const isEtcdadm = all.some(({ settings }) => settings['cert-file']?.startsWith('/etc/etcd/pki/') === true)
+  return [
+    ...(packages.length === 0
+      ? []
+      : [
+          {
+            message: `a purge of the package ${packages.join(', ')} deletes /var/lib/etcd, even while the member runs`,
+            next: isHeld
+              ? ['it is on hold now, so apt asks before a purge, but dpkg --purge does not']
+              : [`keep it: etcd-deploy exec --sudo -- apt-mark hold ${packages.join(' ')}`],
+          },
+        ]),
+    ...(isKubeadm
+      ? [
+          {
+            message:
+              'kubeadm still takes etcd for its own: kubeadm reset would delete the data, and kubeadm upgrade fails',
+            next: [
+              'replace etcd.local in the ConfigMap kube-system/kubeadm-config by the lines below',
+              isRenewed
+                ? 'renew the client certificate of kube-apiserver every year: docs/adopt.md#kubeadm'
+                : 'kubeadm no longer renews apiserver-etcd-client: docs/adopt.md#kubeadm',
+              'before a kubeadm reset of a host: --skip-phases=remove-etcd-member',
+            ],
+          },
+        ]
+      : []),
+    ...(isKubespray
+      ? [
+          {
+            // The unit is masked, but Ansible replaces the link.
+            message: 'a later run of kubespray writes its unit etcd.service again, and tries to start it',
+            next: ['prevent that in its inventory: etcd_cluster_setup: false'],
+          },
+        ]
+      : []),
+    ...(isEtcdadm
+      ? [
+          {
+            message: 'etcdadm reset would delete the data and the certificates',
+            next: ['remove the program etcdadm from the hosts'],
+          },
+        ]
+      : []),
+    ...(packages.length === 0 && !isKubeadm && !isKubespray && !isEtcdadm && all[0] !== undefined
+      ? [
+          {
+            message: `the previous etcd ran ${starterText(all[0].starter)}: a tool that manages it could still change or delete the data`,
+            next: ['remove scripts and playbooks that install it; a drop-in only keeps its unit from starting etcd'],
+          },
+        ]
+      : []),
+  ]
+}
+
+/** The part of kubeadm's ClusterConfiguration that describes an etcd which kubeadm does not manage. */
+function kubeadmConfig({ nodes, tls }: Cluster): string {
+  const scheme = tls.mode === 'off' ? 'http' : 'https'
+  const urls = nodes.map(({ client }) => `      - ${scheme}://${client.address}:${client.port}\n`)
+  return `etcd:
+  external:
+    endpoints:
+${urls.join('')}    caFile: /etc/kubernetes/pki/etcd/ca.crt
+    certFile: /etc/kubernetes/pki/apiserver-etcd-client.crt
+    keyFile: /etc/kubernetes/pki/apiserver-etcd-client.key
+`
+}

@@ -1,0 +1,224 @@
+import { activeAlarms } from '../../../observe/active-alarms.ts'
+import { refusalOn, warningOn, type Problem } from '../../../engine/problem.ts'
+import { refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { starterText } from '../../../etcd/found-member.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import { revocationsOf } from '../../../observe/found/admission.ts'
+import { tellV2Keys } from '../../../observe/v2-keys.ts'
+import { crlTimes } from '../../../pki/crl-times.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { findEtcd } from '../../../session/found/find-etcd.ts'
+import { isHealthy, memberList } from '../../../observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { KeyPair } from '../../../pki/ca.ts'
+import { readForeignCa } from '../../../pki/read-foreign-ca.ts'
+import { confirmQuorumImpact, notConfirmed } from '../../../session/confirm.ts'
+import { seeMembers } from '../../../session/found/see-members.ts'
+import { beginOperation } from '../../../session/operation/record.ts'
+import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
+import { namedInventory } from '../../../session/options.ts'
+import { checkSameData } from '../../../session/same-data.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import { tellAfterwards } from './aftermath.ts'
+import { foundCa, importCertificates } from './import-certificates.ts'
+import { askForConsent, withAccepted, type ConsentOptions } from '../differences/consent.ts'
+import { accessOption, compareMembers, futurePki } from '../differences/differences.ts'
+import { obstaclesOf, pairsOf } from '../survey/found-members.ts'
+import { hostNotes } from '../obstacles/host-obstacles.ts'
+import { keepBinaries } from './keep-binaries.ts'
+import { asksForUser, installRootCertificate } from '../survey/root-certificate.ts'
+import { securePeerUrl } from './secure-peer-url.ts'
+import { refuseUnread } from '../survey/unread-hosts.ts'
+
+export interface ConvertOptions extends OperationOptions, ConsentOptions {
+  caCert?: string
+  caKey?: string
+}
+
+const operationName = 'adopt'
+
+/** Converts the members of the inventory that another tool has set up. An interrupted conversion resumes with the same command. */
+export function convert(options: ConvertOptions): Promise<ExitCode> {
+  return withSession({ command: 'adopt --convert' }, options, async (session) => {
+    if ((options.caCert === undefined) !== (options.caKey === undefined))
+      throw usageError('--ca-cert and --ca-key belong together')
+    let cluster = session.cluster
+    return runOperation(session, options, {
+      name: operationName,
+      cancellation: { undo: () => Promise.resolve() },
+      observe: async () => {
+        let read = await seeMembers(session)
+        if (asksForUser(read.seen)) {
+          const annotated = { ...session, cluster: read.cluster }
+          const etcds = await foundEtcds(annotated, [...read.seen.hosts.keys()])
+          if (await installRootCertificate(annotated, etcds, read.seen)) read = await seeMembers(session)
+        }
+        cluster = read.cluster
+        return read.seen
+      },
+      decide: (found) => decide({ ...session, cluster }, options, found),
+    })
+  })
+}
+
+async function decide(session: Session, options: ConvertOptions, { seen, own }: Found): Promise<Plan | undefined> {
+  const { cluster, emit, ask } = session
+  const open = reachedHosts(seen).flatMap(([name, on]) =>
+    (on.found !== undefined || on.files.has(layoutOf(cluster).adopting)) && session.on?.has(name) !== false
+      ? [name]
+      : [],
+  )
+  const store = await session.state.openPkiToSign()
+  // A run that was interrupted at its end must still remove its record.
+  if (open.length === 0 && own === undefined) {
+    refuseUnread(seen, session.on ?? seen.hosts.keys())
+    refuseNothingFound(seen)
+    emit({ type: 'note', message: 'all members run as units of etcd-deploy already' })
+    return undefined
+  }
+  const etcds = await foundEtcds(session, open)
+  const ca = store === undefined ? foundCa(etcds) : undefined
+  const given = await givenCa(options)
+  // Members that are not converted now need their certificates too, and their hosts may have the key of the CA.
+  const others =
+    store === undefined
+      ? [...seen.hosts.keys()].filter((name) => !etcds.has(name) && reached(seen, name) !== undefined)
+      : []
+  const all = new Map([...etcds, ...(await foundEtcds(session, others))])
+  const pairs = pairsOf(cluster, etcds, seen)
+  const pki = futurePki(cluster, [...all.values()], { store, hasKey: given !== undefined })
+  const { differences, obstacles } = compareMembers(cluster, pairs, pki)
+  const named = `etcd-deploy adopt --convert${namedInventory(options)}`
+  const finish = differences.some(({ access }) => access !== undefined) ? `${named} ${accessOption}` : named
+  return {
+    record:
+      own ??
+      beginOperation({
+        name: operationName,
+        args: {},
+        finish,
+      }),
+    check: async () => [
+      ...checkName(session, seen),
+      ...[...obstaclesOf(cluster, etcds, seen), ...obstacles].flatMap(({ member, message, next }) =>
+        refusalOn(member, { message, next }),
+      ),
+      ...(await checkHealth(session, seen, own !== undefined)),
+    ],
+    // The run itself gets the binaries, as it can fall back to those of the hosts.
+    needs: { secrets: own === undefined },
+    ask: async () => {
+      if (pairs.length > 0) await askForConsent(session, differences, options, finish)
+      if (own !== undefined) return
+      tellV2Keys(session, seen)
+      for (const message of hostNotes(etcds)) emit({ type: 'note', message })
+      const key = given === undefined ? ca?.at : undefined
+      const copies =
+        key === undefined ? '' : `, and copy the key of its CA (${key.key} on ${key.name}) to ${cluster.pki.dir}`
+      const question = `Convert ${open.join(', ')}, one member after the other, with the same data${copies}?`
+      if ([...etcds.values()].some(({ starter }) => starter.kind === 'manifest'))
+        emit({
+          type: 'note',
+          message:
+            'each kube-apiserver is without its store while the member of its host is converted, for up to a minute',
+        })
+      if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
+      await confirmQuorumImpact(session, options, { names: open, why: 'to convert it' }, seen)
+    },
+    snapshot: { of: session },
+    run: async (_, about) => {
+      if (store === undefined) {
+        const clusterId = reachedHosts(seen).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
+        if (clusterId === undefined) throw refusedError({ message: 'no member tells the ID of the cluster' })
+        await importCertificates(session, all, { clusterId, given })
+      } else if (cluster.tls.mode !== 'off')
+        await store.revoke(revocationsOf(all.values()), crlTimes(cluster, new Date()))
+      const ready = etcds.size === 0 ? session : await keepBinaries(session, etcds, seen)
+      await securePeerUrl(session, seen)
+      const { default: playbook } = await import('../../../../playbooks/adopt.ts')
+      const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
+      return runStages(accepted, playbook.stages, options, { may: 'change', adopts: true, ...about })
+    },
+    report: async (after, outcome) => tellAfterwards(after, etcds, outcome.seen, options.json !== true),
+  }
+}
+
+async function givenCa({ caCert: cert, caKey: key }: ConvertOptions): Promise<KeyPair | undefined> {
+  if (cert === undefined || key === undefined) return undefined
+  const noPassphrase = (): Promise<never> => Promise.reject(usageError(`${key} is encrypted: decrypt it first`))
+  return readForeignCa({ cert, key }, new Date(), noPassphrase)
+}
+
+async function foundEtcds(session: Session, names: readonly NodeName[]): Promise<ReadonlyMap<NodeName, FoundEtcd>> {
+  const found = await Promise.all(
+    names.map(async (name): Promise<[NodeName, FoundEtcd][]> => {
+      const pid = session.cluster.nodes.find((node) => node.name === name)?.found?.pid
+      const own = (await findEtcd(session, name, layoutOf(session.cluster).adminDir)).find((etcd) => etcd.pid === pid)
+      return own === undefined ? [] : [[name, own]]
+    }),
+  )
+  return new Map(found.flat())
+}
+
+function refuseNothingFound(seen: ObservedState): void {
+  if (reachedHosts(seen).some(([, on]) => on.process !== undefined || on.formed !== undefined)) return
+  throw refusedError({
+    message: 'no host runs an etcd with the data directory of the inventory',
+    next: 'to write the inventory of a running cluster: etcd-deploy adopt ADDRESS',
+  })
+}
+
+/** Our unit would replace the one that must start again if the conversion fails. */
+function checkName({ cluster }: Session, seen: ObservedState): Problem[] {
+  return reachedHosts(seen).flatMap(([name, { found }]) =>
+    found?.starter.kind === 'unit' && found.starter.name === `${cluster.service.name}.service`
+      ? refusalOn(name, {
+          message: `its etcd runs ${starterText(found.starter)}, and the inventory gives the same name to the unit of etcd-deploy`,
+          next: `set another name in the inventory: service: { name: 'etcd-${cluster.name}' }`,
+        })
+      : [],
+  )
+}
+
+/** While a member is missing, the others must not be stopped. A conversion that is resumed may have stopped one itself. */
+async function checkHealth(session: Session, seen: ObservedState, isResumed: boolean): Promise<Problem[]> {
+  const { cluster } = session
+  // Only converted members can reclaim space, so a full quota must not prevent the conversion.
+  const full = activeAlarms(seen).filter(({ kind }) => kind === 'NOSPACE')
+  const alarms = activeAlarms(seen).filter(({ kind }) => kind !== 'NOSPACE')
+  const unhealthy = cluster.nodes.filter(({ name }) => !isHealthy(reached(seen, name)))
+  const unlisted = (memberList(seen) ?? []).length - cluster.nodes.length
+  return [
+    ...(full.length === 0
+      ? []
+      : [
+          warningOn(cluster.name, {
+            message: 'the quota is used up, so etcd rejects writes (alarm NOSPACE)',
+            next: 'after the conversion: etcd-deploy space --reclaim',
+          }),
+        ]),
+    ...(alarms.length === 0
+      ? []
+      : refusalOn(cluster.name, {
+          message: `etcd has an active alarm: ${[...new Set(alarms.map(({ kind }) => kind))].join(', ')}`,
+          next: 'see the steps to clear it with: etcd-deploy status',
+        })),
+    ...(isResumed
+      ? []
+      : unhealthy.flatMap(({ name }) =>
+          refusalOn(name, {
+            message: 'the member is not healthy, and a conversion needs all members',
+            next: ['see why with: etcd-deploy status', `if its host is lost: etcd-deploy member remove ${name}`],
+          }),
+        )),
+    ...(unlisted > 0
+      ? refusalOn(cluster.name, {
+          message: `etcd has ${unlisted} more member${unlisted === 1 ? '' : 's'} than the inventory`,
+          next: 'compare them with: etcd-deploy member list',
+        })
+      : []),
+    ...(isResumed ? [] : await checkSameData(session, seen)),
+  ]
+}

@@ -1,0 +1,70 @@
+import { bringBinaries } from '../../../desired/fetch-binaries.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { DeployError } from '../../../base/errors.ts'
+import { runScript } from '../../../engine/run-script.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { managedHeader } from '../../../etcd/unit.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { editInventoryFile } from '../../../session/inventory/edit.ts'
+import type { Session } from '../../../session/session.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+
+/**
+ * If the release of the members cannot be downloaded, copies their programs on the hosts, and sets this source in the inventory. Returns the
+ * session with it.
+ */
+export async function keepBinaries(
+  session: Session,
+  etcds: ReadonlyMap<NodeName, FoundEtcd>,
+  seen: ObservedState,
+): Promise<Session> {
+  const { cluster, emit, signal } = session
+  const { bin } = cluster.paths
+  // An earlier run has set it already.
+  if ('kind' in cluster.binaries && cluster.binaries.kind === 'installed') {
+    await copyPrograms(session, etcds)
+    return session
+  }
+  const architectures = new Set(reachedHosts(seen).flatMap(([, on]) => on.architecture ?? []))
+  try {
+    await bringBinaries({ cluster, architectures, download: true, emit, signal })
+    return session
+  } catch (error) {
+    const hasAll = [...etcds.values()].every(({ etcdctl }) => etcdctl !== undefined)
+    // A source that the user has set must be corrected, not replaced.
+    const isOfficial = 'kind' in cluster.binaries && cluster.binaries.kind === 'official'
+    if (signal.aborted || !(error instanceof DeployError) || !hasAll || !isOfficial) throw error
+    emit({ type: 'warning', message: `${error.message}; the programs that run now are copied to ${bin} on each host` })
+    // The edit may be refused, so it comes before any host is changed.
+    await editInventoryFile(session, [{ path: ['binaries', 'installed'], to: bin }])
+    await copyPrograms(session, etcds)
+    return { ...session, cluster: { ...cluster, binaries: { kind: 'installed', path: bin } } }
+  }
+}
+
+async function copyPrograms(
+  { cluster, connections, signal }: Session,
+  etcds: ReadonlyMap<NodeName, FoundEtcd>,
+): Promise<void> {
+  const { bin } = cluster.paths
+  await Promise.all(
+    [...etcds].map(async ([name, { pid, etcdctl = '' }]) => {
+      const options = { what: 'copy the programs of etcd', signal, timeoutMs: 120_000 }
+      const script = {
+        text: copyBinaries,
+        args: [pid, etcdctl, bin, layoutOf(cluster).binarySums, managedHeader(cluster)],
+      }
+      const { code, stderr } = await runScript(hostOf(connections, name), script, options)
+      if (code === 0) return
+      throw new DeployError({
+        host: name,
+        message: `the programs of etcd could not be copied to ${bin}`,
+        answered: stderr,
+      })
+    }),
+  )
+}
+
+const copyBinaries = shellFile(import.meta.url, './copy-binaries.sh')

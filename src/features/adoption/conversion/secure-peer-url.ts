@@ -1,0 +1,27 @@
+import { hostOf } from '../../../engine/observe.ts'
+import { DeployError } from '../../../base/errors.ts'
+import { runScript } from '../../../engine/run-script.ts'
+import { peerUrl } from '../../../etcd/urls.ts'
+import { memberAccess } from '../../../observe/etcdctl-shell.ts'
+import { memberOfNode } from '../../../observe/members.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import type { Session } from '../../../session/session.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+
+/**
+ * The only member of a cluster may serve its clients with TLS and have an http URL for peers. Replaces that in etcd's member list, which the
+ * inventory must match. No peer uses it.
+ */
+export async function securePeerUrl({ cluster, connections, signal }: Session, seen: ObservedState): Promise<void> {
+  const [node, ...others] = cluster.nodes
+  if (node === undefined || others.length > 0 || cluster.tls.mode === 'off') return
+  const member = memberOfNode(cluster, node.name, seen)
+  if (member === undefined || !member.peerUrls.some((url) => url.startsWith('http:'))) return
+  const script = { text: update, args: [member.id, peerUrl(cluster, node), ...memberAccess(cluster, node)] }
+  const options = { what: 'update its peer URL', signal, timeoutMs: 60_000 }
+  const { code, stderr } = await runScript(hostOf(connections, node.name), script, options)
+  if (code !== 0)
+    throw new DeployError({ host: node.name, message: 'its peer URL could not be updated', answered: stderr })
+}
+
+const update = shellFile(import.meta.url, '../../../observe/update-peer-url-of.sh')

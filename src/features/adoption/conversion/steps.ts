@@ -1,0 +1,152 @@
+import { layoutOf } from '../../../etcd/layout.ts'
+import { starterText, type Starter } from '../../../etcd/found-member.ts'
+import { peerUrl } from '../../../etcd/urls.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import type { Cluster, Node } from '../../../inventory/model.ts'
+import { textFile, type FileWant } from '../../../desired/file.ts'
+import { startFiles, type DesiredState, type EtcdChange, type EtcdStep } from '../../../desired/state.ts'
+import type { ErrorFacts } from '../../../base/errors.ts'
+import { withHost, type ReachedHost } from '../../../observe/state.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { restartStep } from '../../../steps/rolling-restart.ts'
+import { readAdopted, type Adopted } from '../adopted.ts'
+import { checksFile, differencesIn, waysOut } from './outside-view.ts'
+
+/** Lets members that another tool has set up run as units of etcd-deploy: one at a time, the leader last. */
+export const convertMembers: EtcdStep = restartStep({
+  name: 'conversion',
+  replaces: startFiles,
+  reasonFor: (_, on, want) => {
+    if (on.found !== undefined) return `it runs ${starterText(on.found.starter)}`
+    return on.files.has(layoutOf(want.cluster).adopting) ? 'its conversion was interrupted' : undefined
+  },
+  alter: (change, { node }, { cluster }, seen) => {
+    const host = seen.hosts.get(node.name)
+    const on = host?.kind === 'reached' ? host : undefined
+    const starter = on?.found?.starter ?? readAdopted(cluster, on)?.starter
+    if (on === undefined || starter === undefined) return change
+    const record = on.found === undefined ? [] : [adoptedFile(cluster, node, on), checksFile(cluster, node, on.found)]
+    return {
+      ...change,
+      what: 'convert the member',
+      script: {
+        text: convertMember,
+        args: [...previousTool(cluster, node, starter, on), ...(change.script.args ?? [])],
+        files: [...(change.script.files ?? []), ...record],
+      },
+      // The previous tool may need a minute to end etcd, and as long to start it again.
+      timeoutMs: change.timeoutMs + 2 * node.timeouts.startMs + 400_000,
+      explain: (failure) => explained(change, failure, on),
+      predict: (before) =>
+        withHost(change.predict(before), node.name, (now) => ({ found: undefined, files: withoutMark(cluster, now) })),
+    }
+  },
+})
+
+function withoutMark(cluster: Cluster, { files }: ReachedHost): ReachedHost['files'] {
+  const { adopting } = layoutOf(cluster)
+  return new Map([...files].filter(([path]) => path !== adopting))
+}
+
+/** The first arguments of both scripts. */
+function previousTool(cluster: Cluster, node: Node, starter: Starter, on: ReachedHost): string[] {
+  const { service, paths } = clusterOn(cluster, node)
+  const name = starter.kind === 'unit' ? starter.name : starter.kind === 'manifest' ? starter.file : ''
+  const log = on.found?.settings['wal-dir'] ?? paths.wal ?? ''
+  return [starter.kind, name, layoutOf(cluster).stateDir, paths.data, log, `${service.user}:${service.group}`]
+}
+
+function adoptedFile(cluster: Cluster, node: Node, on: ReachedHost): FileWant {
+  const { found, etcd } = on
+  const adopted: Adopted = {
+    starter: found?.starter ?? { kind: 'unknown' },
+    version: etcd?.status?.version ?? cluster.version,
+    peerUrl: peerUrl(cluster, node),
+    ...(found?.isOnHost === true && { executable: found.executable }),
+    revoked: cluster.tls.mode === 'off' ? [] : (cluster.tls.revoked ?? []),
+    since: new Date(on.clock.hostMs).toISOString(),
+  }
+  return textFile(layoutOf(cluster).adopted, `${JSON.stringify(adopted, undefined, 2)}\n`, {
+    mode: 0o600,
+    owner: 'root',
+    group: 'root',
+  })
+}
+
+interface Failure {
+  code: number
+  stdout: string
+  stderr: string
+}
+
+function explained(change: EtcdChange, failure: Failure, on: ReachedHost): ErrorFacts {
+  const facts = failureOf(change, failure, on)
+  const returned = /^#@ returned (healthy|unhealthy)$/m.exec(failure.stdout)?.[1]
+  if (returned === undefined) return facts
+  const end =
+    returned === 'healthy'
+      ? 'it runs again as before, and is healthy; no other member was changed'
+      : 'it was returned to its previous tool, but does not serve yet; check it first'
+  return { ...facts, tried: 'convert the member', next: [end, ...[facts.next ?? []].flat()] }
+}
+
+function failureOf(change: EtcdChange, failure: Failure, on: ReachedHost): ErrorFacts {
+  const { host } = change
+  const differences = differencesIn(failure.stdout, on)
+  if (differences.length > 0)
+    return {
+      host,
+      code: 'conversion-differs',
+      message: `the converted member was healthy, but ${differences.map(({ text }) => text).join('; ')}`,
+      next: waysOut(differences, host),
+    }
+  if (/^#@ not-ended$/m.test(failure.stdout))
+    return { host, message: 'the previous etcd could not be stopped', answered: failure.stderr }
+  if (/^#@ not-returned$/m.test(failure.stdout))
+    return {
+      host,
+      message: 'the member does not serve under its previous tool',
+      answered: failure.stderr,
+      next: 'see why in the log of its previous unit or Pod, then run the same command again',
+    }
+  return change.explain?.(failure) ?? { host, message: 'the member was not converted' }
+}
+
+const convertMember = shellFile(import.meta.url, './convert-member.sh')
+
+/** Returns converted members to their previous tools, one at a time. */
+export const revertMembers: EtcdStep = restartStep({
+  name: 'return',
+  replaces: () => [],
+  reasonFor: (_, on, want) => (readAdopted(want.cluster, on) === undefined ? undefined : 'requested by this command'),
+  alter: (change, { node }, want: DesiredState, seen) => {
+    const host = seen.hosts.get(node.name)
+    const on = host?.kind === 'reached' ? host : undefined
+    const starter = readAdopted(want.cluster, on)?.starter
+    if (on === undefined || starter === undefined) return change
+    return {
+      ...change,
+      what: 'return the member to its previous tool',
+      script: {
+        text: revertMember,
+        args: [...previousTool(want.cluster, node, starter, on), ...(change.script.args ?? [])],
+      },
+      timeoutMs: change.timeoutMs + 300_000,
+      explain: (failure) => {
+        const differences = differencesIn(failure.stdout, on).map(({ text }) => text)
+        if (differences.length === 0) return failureOf(change, failure, on)
+        return {
+          host: node.name,
+          message: `the member runs as before, but ${differences.join('; ')}`,
+          next: `see why on ${node.name}: systemctl status UNIT`,
+        }
+      },
+      predict: (before) =>
+        withHost(change.predict(before), node.name, ({ files }) => ({
+          files: new Map([...files].filter(([path]) => path !== layoutOf(want.cluster).adopted)),
+        })),
+    }
+  },
+})
+
+const revertMember = shellFile(import.meta.url, '../revert/revert-member.sh')

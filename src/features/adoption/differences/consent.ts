@@ -1,0 +1,55 @@
+import { refusedError } from '../../../base/errors.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { confirmedOr } from '../../../session/confirm.ts'
+import type { Session } from '../../../session/session.ts'
+import { differenceLines } from './difference-lines.ts'
+import { accessOption, newCa, type Difference } from './differences.ts'
+
+export interface ConsentOptions {
+  allowAccessChanges?: true
+}
+
+/** Prints the differences, and asks if one of them changes who may connect, or where. `--yes` does not answer that question. */
+export async function askForConsent(
+  { ask, cluster, emit }: Pick<Session, 'ask' | 'cluster' | 'emit'>,
+  differences: readonly Difference[],
+  options: ConsentOptions,
+  command: string,
+): Promise<void> {
+  const [heading = '', ...lines] = differenceLines(differences, cluster.nodes.length)
+  emit({ type: 'note', message: heading, lines })
+  const subjects = [...new Set(differences.flatMap(({ access, subject }) => (access === undefined ? [] : [subject])))]
+  if (subjects.length === 0 || options.allowAccessChanges === true) return
+  const message = `the conversion changes who may connect, or where (${subjects.join('; ')})`
+  const lacksKey = command.includes('--convert') && differences.some(({ after }) => after.includes(newCa))
+  const next = [
+    ...(lacksKey ? ['if you have the key of the CA, no new one is needed: add --ca-cert FILE --ca-key FILE'] : []),
+    'to keep the present state, correct the inventory or the running members, if possible: docs/adopt.md#differences',
+    `to accept the changes: ${command}`,
+  ]
+  const question = `The conversion changes who may connect, or where (${subjects.join('; ')}). Accept that?`
+  await confirmedOr(
+    ask,
+    { question, flag: accessOption },
+    refusedError({ code: 'access-changes', message: `${message}; no member was changed`, next }),
+  )
+}
+
+/** Marks the changes that the user has accepted, so that the check after each member does not roll them back. */
+export function withAccepted(cluster: Cluster, differences: readonly Difference[]): Cluster {
+  const nodes = cluster.nodes.map((node) => {
+    const has = (kind: Difference['access']): boolean =>
+      differences.some(({ member, access }) => member === node.name && access === kind)
+    // Neither a rule for peers nor a further CA changes the answer to a present client.
+    const clients = differences.some(
+      ({ member, access, subject, now, after }) =>
+        member === node.name &&
+        access === 'clients' &&
+        !subject.includes('peer') &&
+        !(after.includes(newCa) && after.startsWith(now)),
+    )
+    const accepted = { sockets: has('sockets'), clients }
+    return node.found === undefined ? node : { ...node, found: { ...node.found, accepted } }
+  })
+  return { ...cluster, nodes }
+}

@@ -1,0 +1,100 @@
+import { parse } from 'yaml'
+import type { Cluster, Node } from '../../../inventory/model.ts'
+import { caKeyOf } from '../../../observe/found/access.ts'
+import { issuerOf, revocationsOf } from '../../../observe/found/admission.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { readSettings } from '../../../observe/found/settings.ts'
+import { canonicalSerial } from '../../../pki/certificate.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { effectsOf, flagEffect, type Effect } from './effects.ts'
+import { namesFor } from '../inventory/inventory-of.ts'
+import type { Obstacle } from '../obstacles/obstacles.ts'
+import { runningLater, runningNow, type FuturePki, type ReadMember } from './running.ts'
+import { versionOf, type Survey } from '../survey/survey.ts'
+import { unkeptSettings } from '../obstacles/unkept.ts'
+
+/** One effect that the conversion changes. */
+export interface Difference extends Pick<Effect, 'access'> {
+  member: string
+  subject: string
+  now: string
+  after: string
+}
+
+export interface Comparison {
+  differences: Difference[]
+  obstacles: Obstacle[]
+}
+
+/** The option that gives consent to differences in access. */
+export const accessOption = '--allow-access-changes'
+
+/** Compares each running member with the one that its node describes. Every setting is kept, a difference or an obstacle. */
+export function compareMembers(
+  cluster: Cluster,
+  pairs: readonly { node: Node; member: ReadMember }[],
+  pki: FuturePki,
+): Comparison {
+  return {
+    differences: pairs.flatMap(({ node, member }) => {
+      const [now, later] = [runningNow(member), runningLater(cluster, node, member, pki)]
+      const [before, after] = [effectsOf(now), effectsOf(later)]
+      const changed = [...new Set([...before.keys(), ...after.keys()])].flatMap((subject): Difference[] => {
+        const one = before.get(subject) ?? flagEffect(subject, undefined, now.version)
+        const other = after.get(subject) ?? flagEffect(subject, undefined, now.version)
+        if (one.key === other.key) return []
+        const text = one.text === other.text ? `${other.text} (other ones)` : other.text
+        return [{ member: node.name, subject, now: one.text, after: text, ...(one.access && { access: one.access }) }]
+      })
+      const { ignored } = readSettings(member.etcd, parse)
+      const leftOut = ignored.map((subject) => ({ member: node.name, subject, now: ignoredNow, after: 'not set' }))
+      return [...changed, ...editedFile(node, member.etcd), ...leftOut]
+    }),
+    obstacles: pairs.flatMap(({ node, member }) => unkeptSettings(cluster, node, member)),
+  }
+}
+
+/** Compares the members of a survey with the inventory that was written for them. */
+export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison {
+  const names = namesFor(members)
+  const pairs = members.flatMap(({ etcd, ...member }, index) => {
+    const node = cluster.nodes.find(({ name }) => name === names[index])
+    const isComparable = node !== undefined && etcd !== undefined && versionOf({ ...member, etcd }) !== undefined
+    return isComparable ? [{ node, member: { ...member, etcd } }] : []
+  })
+  return compareMembers(
+    cluster,
+    pairs,
+    futurePki(
+      cluster,
+      members.flatMap(({ etcd }) => etcd ?? []),
+    ),
+  )
+}
+
+/** etcd reads these files only when it starts, so the running member may have other settings and CAs than they show. */
+function editedFile({ name }: Node, { configAgeS, upS }: FoundEtcd): Difference[] {
+  // Both times are rounded to seconds.
+  if (configAgeS === undefined || configAgeS >= upS - 2) return []
+  const [now, after] = ['as at the last start', 'with the edits since then']
+  return [{ member: name, subject: 'configuration or CA file', now, after, access: 'other' }]
+}
+
+export const ignoredNow = 'ignored by etcd'
+
+export const newCa = 'a new CA'
+
+/** `hasKey`: the user has named the key of the CA. Without any key, the conversion adds a CA of its own. */
+export function futurePki(
+  { tls }: Cluster,
+  etcds: readonly FoundEtcd[],
+  { store, hasKey = false }: { store?: PkiStore | undefined; hasKey?: boolean } = {},
+): FuturePki {
+  const found = [...revocationsOf(etcds), ...(store?.revoked ?? [])].map(({ serial }) => serial)
+  const revoked = [...new Set([...found, ...(tls.revoked ?? []).map(canonicalSerial)])]
+  if (store !== undefined) return { trusted: store.trust().client, revoked, canIssue: store.canIssue }
+  const ca = etcds.flatMap((etcd) => issuerOf(etcd) ?? []).slice(0, 1)
+  const canIssue = hasKey || ca.length === 0 || etcds.some((etcd) => caKeyOf(etcd) !== undefined)
+  const own = { subject: newCa, name: {}, fingerprint: '' }
+  return { trusted: canIssue && ca.length > 0 ? ca : [...ca, own], revoked, canIssue }
+}

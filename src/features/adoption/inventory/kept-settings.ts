@@ -1,0 +1,51 @@
+import { basename, resolve } from 'node:path/posix'
+import { defaultOf, flagIn } from '../../../etcd/flag-defaults.ts'
+import type { Flag } from '../../../etcd/flags.ts'
+import { hiddenBy } from '../../../etcd/sandbox.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { flagEffect } from '../differences/effects.ts'
+
+interface Future {
+  version: string
+  service: string
+  /** `USER:GROUP` */
+  account: string
+}
+
+/** The `settings` of a member. Those of a finished start and those that other keys of the inventory set are left out. */
+export function keptSettings(etcd: FoundEtcd, future: Future): Record<string, unknown> {
+  const found = Object.entries(etcd.settings).flatMap(([name, value]): [string, unknown][] => {
+    const flag = flagIn(name, future.version)
+    if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined) return []
+    if (isUsual(name, value, future.version)) return []
+    return [[name, readable(flag, name === 'log-outputs' ? withWritableLogFiles(value, etcd, future) : value)]]
+  })
+  return Object.fromEntries(found)
+}
+
+/** Many guides write etcd's defaults out. One that a later release has changed stays, so that an upgrade keeps it. */
+function isUsual(name: string, value: string, version: string): boolean {
+  const releases = [version, ...(defaultOf(name, newest) === undefined ? [] : [newest])]
+  return releases.every((each) => flagEffect(name, value, each).key === flagEffect(name, undefined, each).key)
+}
+
+const newest = '3.7.0'
+
+/** Another account may not write the present log files. systemd creates a directory for it. */
+function withWritableLogFiles(outputs: string, etcd: FoundEtcd, { service, account }: Future): string {
+  const moved = outputs.split(',').map((output) => {
+    if (/^(default|stdout|stderr|systemd\/journal|\/dev\/.*)$/.test(output)) return output
+    const file = resolve(etcd.cwd, output)
+    const isWritable = etcd.account === account && hiddenBy(file) === undefined && /^\/[\w/.+@-]+$/.test(file)
+    return isWritable ? file : `/var/log/${service}/${basename(file)}`
+  })
+  return [...new Set(moved)].join(',')
+}
+
+function readable({ type }: Flag, value: string): unknown {
+  if (type === 'bool') return value === 'true'
+  if (type === 'gates')
+    return Object.fromEntries(value.split(',').map((gate) => [gate.split('=')[0] ?? gate, gate.endsWith('=true')]))
+  const isNumber = /^\d+$/.test(value) && Number.isSafeInteger(Number(value))
+  return isNumber && !['string', 'list', 'enum', 'duration'].includes(type) ? Number(value) : value
+}

@@ -1,0 +1,57 @@
+import { defaultOf } from '../../../etcd/flag-defaults.ts'
+import { listeningAt, socketsIn } from '../../../etcd/listening.ts'
+import { isLoopback, listensOf, placeIn } from '../../../etcd/urls.ts'
+import { addressProblem, canonicalAddress } from '../../../inventory/address.ts'
+import { defaultListen } from '../../../inventory/endpoint.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { Raw } from '../../../session/inventory/answers.ts'
+import type { SurveyedMember } from '../survey/survey.ts'
+
+/** The addresses, ports and listeners of a member: only values that differ from the defaults. */
+export function nodeOf({ entry, address: ssh, etcd }: SurveyedMember): Raw {
+  const peer = placeIn(entry.peerUrls[0] ?? '') ?? { address: ssh, port: 2380 }
+  // Some guides advertise 0.0.0.0.
+  const usable = (host: string, otherwise: string): string =>
+    addressProblem(host) === undefined ? canonicalAddress(host) : otherwise
+  const address = usable(peer.address, ssh)
+  const clients = entry.clientUrls.flatMap((url) => (url.startsWith('http') ? (placeIn(url) ?? []) : []))
+  const reachable = address === 'localhost' || isLoopback(address) ? ssh : address
+  const isLocal = (host: string): number => Number(host === 'localhost' || isLoopback(host))
+  // Settings for clients use the first one.
+  const advertise = [...new Set(clients.map((each) => usable(each.address, reachable)))].toSorted(
+    (a, b) => isLocal(a) - isLocal(b),
+  )
+  const port = clientPort(clients, etcd)
+  const own = { ...listeners(etcd, 'peer', address), ...(peer.port === 2380 ? {} : { port: peer.port }) }
+  const client = {
+    ...listeners(etcd, 'client', address),
+    ...(port === 2379 ? {} : { port }),
+    ...(advertise.length === 0 || advertise.join() === address ? {} : { advertise }),
+  }
+  return {
+    address,
+    ...(Object.keys(own).length > 0 && { peer: own }),
+    ...(Object.keys(client).length > 0 && { client }),
+    ...(ssh === address ? {} : { ssh: { host: ssh } }),
+  }
+}
+
+/** A member may advertise the port of a proxy. Only for a container is the advertised port that of the host. */
+function clientPort(advertised: readonly { port: number }[], etcd: FoundEtcd | undefined): number {
+  const own = etcd?.root === '' ? socketsIn(urlsOf(etcd, 'client')).map(({ port }) => port) : []
+  return advertised.find(({ port }) => own.length === 0 || own.includes(port))?.port ?? own[0] ?? 2379
+}
+
+function listeners(etcd: FoundEtcd | undefined, kind: 'client' | 'peer', address: string): Raw {
+  const found = etcd && listeningAt(urlsOf(etcd, kind), kind)
+  if (found === undefined) return {}
+  const all = listensOf(found)
+  return {
+    ...(all.join() === defaultListen(address) ? {} : { listen: all.length === 1 ? found.listen : all }),
+    ...(found.loopback !== undefined && { loopback: found.loopback }),
+  }
+}
+
+function urlsOf({ settings }: FoundEtcd, kind: 'client' | 'peer'): string {
+  return settings[`listen-${kind}-urls`] ?? defaultOf(`listen-${kind}-urls`, '3.3.0') ?? ''
+}

@@ -1,0 +1,53 @@
+import { accountProblem, dropInProblem } from '../../../inventory/names.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+
+export interface ServiceOf {
+  name: string
+  user: string
+  group: string
+  gomaxprocs?: number
+  dropIn?: string[]
+}
+
+/** The `service` of the inventory: a unit with a name of its own, and the account and limits that all members have now. */
+export function serviceOf(cluster: string, etcds: readonly FoundEtcd[]): ServiceOf {
+  const name = unitFor(cluster, etcds)
+  const [user = name, group = name] = keptAccount(etcds)
+  const limits = (etcds[0]?.tuning ?? []).filter((line) => etcds.every(({ tuning }) => tuning.includes(line)))
+  const threads = limits.flatMap((line) => /^Environment=GOMAXPROCS=(\d+)$/.exec(line)?.[1] ?? []).at(-1)
+  const isShared = [user, group].some((account) => !account.startsWith('etcd'))
+  const dropIn = [...limits.filter((line) => dropInProblem(line) === undefined), ...(isShared ? [keepIpc] : [])]
+  return {
+    name,
+    user,
+    group,
+    ...(threads !== undefined && { gomaxprocs: Number(threads) }),
+    ...(dropIn.length > 0 && { dropIn }),
+  }
+}
+
+/** When the unit stops, systemd would remove the shared memory of its account, which may also run PostgreSQL. */
+export const keepIpc = 'RemoveIPC=no'
+
+/** Whether a line of a unit limits who may connect. */
+export function isNetworkFilter(line: string): boolean {
+  return /^(IP|RestrictNetwork)/.test(line)
+}
+
+/** Roles set the owner of the data at each run, so another account would lose it. A container's account means nothing on its host. */
+function keptAccount(etcds: readonly FoundEtcd[]): string[] {
+  const [account = '', ...others] = new Set(etcds.map((etcd) => etcd.account))
+  const parts = account.split(':')
+  const isUsable = parts[0] !== 'root' && parts.every((part) => accountProblem(part) === undefined)
+  const stays = etcds.every(({ root, isAccountTransient }) => root === '' && isAccountTransient !== true)
+  return others.length === 0 && isUsable && stays ? parts : []
+}
+
+/** The previous tool may restart `etcd.service`, so the unit has another name. */
+function unitFor(cluster: string, etcds: readonly FoundEtcd[]): string {
+  const name = (cluster.startsWith('etcd') ? cluster : `etcd-${cluster}`).toLowerCase().replaceAll(/[^a-z0-9_-]/g, '-')
+  const taken = etcds.flatMap(({ account, starter }) => [account.split(':')[0], 'name' in starter ? starter.name : ''])
+  // The second cluster of kubespray is called etcd-events.
+  const isTaken = taken.includes(name) || taken.includes(`${name}.service`)
+  return isTaken ? `${name.slice(0, 24)}-adopted` : name.slice(0, 32)
+}

@@ -1,0 +1,125 @@
+import { starterText } from '../../../etcd/found-member.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { Obstacle } from './obstacles.ts'
+import type { Survey } from '../survey/survey.ts'
+import { tlsObstacles } from './tls-obstacles.ts'
+
+type Fix = Omit<Obstacle, 'member'>
+
+/** The obstacles in what starts the members, and in the certificates on their hosts. */
+export function hostObstacles({ members }: Survey): Obstacle[] {
+  return members.flatMap(({ entry, etcd }) =>
+    (etcd === undefined
+      ? []
+      : [
+          ...ofStarter(etcd),
+          ...ofStop(etcd),
+          ...ofDynamicUser(etcd),
+          ...ofProcess(etcd),
+          ...tlsObstacles(etcd, members.length === 1),
+        ]
+    ).map((fix) => ({ member: entry.name || entry.id, ...fix })),
+  )
+}
+
+/** Describes what a conversion does to the units of the hosts. */
+export function hostNotes(etcds: ReadonlyMap<NodeName, FoundEtcd>): string[] {
+  const notes = [...etcds].flatMap(([name, etcd]) => notesOn(etcd).map((note) => ({ name, note })))
+  return [...Map.groupBy(notes, ({ note }) => note)].map(
+    ([note, all]) => `${all.map(({ name }) => name).join(', ')}: ${note}`,
+  )
+}
+
+function notesOn({ starter, surroundings }: FoundEtcd): string[] {
+  if (starter.kind !== 'unit' || surroundings === undefined) return []
+  const { related, hooks, closed = [] } = surroundings
+  return [
+    related.length === 0
+      ? `the conversion stops and masks ${starter.name}`
+      : `after the conversion, ${starter.name} stays active but runs nothing, for the units that are tied to it: ${related.join(', ')}`,
+    ...(hooks.length === 0
+      ? []
+      : [`the new unit will not run ${hooks.join(', ')}; if the host needs them, move them to a unit of their own`]),
+    ...closed.map((path) => `if the member gets another account, the conversion runs chmod o+x ${path}`),
+  ]
+}
+
+function ofStarter(etcd: FoundEtcd): Fix[] {
+  const { starter, containers = [] } = etcd
+  switch (starter.kind) {
+    case 'unit':
+      return starter.file === '' || starter.file.startsWith('/run/systemd/transient/')
+        ? [ownUnit(etcd, `its unit ${starter.name} has no permanent file, so a rollback could not start it again`)]
+        : []
+    case 'shared': {
+      const others =
+        starter.others.length === 0 ? 'is not only for etcd' : `also runs ${starter.others.slice(0, 5).join(', ')}`
+      return [ownUnit(etcd, `it runs ${starterText(starter)}, which ${others}, so that unit must not be stopped`)]
+    }
+    case 'unknown':
+      return [ownUnit(etcd, "it runs without a unit of the host's systemd, so a rollback could not start it again")]
+    case 'manifest':
+      return containers.length < 2
+        ? []
+        : [
+            {
+              message: `its static Pod has the containers ${containers.join(', ')}, and all would stop`,
+              next: `move all but that of etcd from ${starter.file} to a manifest of their own, one member after the other`,
+            },
+          ]
+    case 'pod':
+    case 'container':
+      return [
+        {
+          message: `it runs ${starterText(starter)}, which etcd-deploy cannot end and give back`,
+          next: 'move its data to a new cluster instead: docs/adopt.md#by-snapshot',
+        },
+      ]
+  }
+}
+
+function ownUnit({ account, cwd, pid }: FoundEtcd, message: string): Fix {
+  const steps = [
+    `write /etc/systemd/system/etcd-own.service with User=${account.split(':')[0]}, WorkingDirectory=${cwd}, and the command line and ETCD_ variables of process ${pid}`,
+    'stop etcd, and remove it from what starts it now',
+    'systemctl enable --now etcd-own',
+  ]
+  return {
+    message,
+    next: `give etcd a unit of its own, one member after the other: ${steps.join('; ')}. See docs/adopt.md#give-etcd-a-unit-of-its-own`,
+  }
+}
+
+/** Such a command may remove the member from its cluster, or delete its data. */
+function ofStop({ starter, surroundings }: FoundEtcd): Fix[] {
+  const stops = surroundings?.stops ?? []
+  if (starter.kind !== 'unit' || stops.length === 0) return []
+  return [
+    {
+      message: `a stop of ${starter.name} runs ${stops.join(', ')}, which may do more than end etcd`,
+      next: `remove these lines, which needs no restart: systemctl edit --full ${starter.name}`,
+    },
+  ]
+}
+
+/** systemd keeps the data of such a unit in /var/lib/private, behind a link that it needs for each start. */
+function ofDynamicUser({ starter, surroundings }: FoundEtcd): Fix[] {
+  if (starter.kind !== 'unit' || surroundings?.hasDynamicUser !== true) return []
+  return [
+    {
+      message: `${starter.name} has DynamicUser=yes, so only that unit can reach its data`,
+      next: `on one member at a time: stop it, run useradd --system etcd, set DynamicUser=no and User=etcd with systemctl edit --full ${starter.name}, and start it; then delete the inventory and run adopt again`,
+    },
+  ]
+}
+
+function ofProcess({ isHidden, pid }: FoundEtcd): Fix[] {
+  if (isHidden !== true) return []
+  return [
+    {
+      message: `root may not read /proc/${pid}/environ, so its settings are known only from its arguments and its unit, and etcd-deploy could not check the converted member`,
+      next: 'give the host, or its sshd, the capability CAP_SYS_PTRACE; for Docker: --cap-add SYS_PTRACE',
+    },
+  ]
+}

@@ -1,0 +1,72 @@
+import { dirname } from 'node:path/posix'
+import { accessTo, caKeyOf } from '../../../observe/found/access.ts'
+import { fileOf, type FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { Obstacle } from './obstacles.ts'
+import type { Survey, SurveyedMember } from '../survey/survey.ts'
+
+/** Lists what `status` and `snapshot save` still lack, such as credentials. */
+export function needsOf({ members, isPresumed }: Survey, now: Date): Obstacle[] {
+  const all = members.map(({ entry }) => entry.name || entry.id).join(', ')
+  const presumed = {
+    member: all,
+    message: 'no member has reported the member list, so these members come from the settings of the running ones',
+    next: 'once a member answers, compare them with: etcd-deploy member list',
+  }
+  return [
+    ...members.flatMap((member) => {
+      const need = member.etcd && needOf(member, member.etcd, now)
+      return need === undefined ? [] : [{ member: member.entry.name || member.entry.id, ...need }]
+    }),
+    ...(isPresumed === true ? [presumed] : []),
+  ]
+}
+
+export function needLines(needs: readonly Obstacle[]): string[] {
+  if (needs.length === 0) return []
+  return [
+    'before status and snapshot save can work fully:',
+    ...needs.flatMap(({ member, message, next }) => [`  ${member}: ${message}`, `    → ${next}`]),
+  ]
+}
+
+type Need = Omit<Obstacle, 'member'>
+
+function needOf({ status, trouble, wantsUser }: SurveyedMember, etcd: FoundEtcd, now: Date): Need | undefined {
+  if (etcd.etcdctl === undefined)
+    return {
+      message: `its host has no etcdctl, and the controller could not lend one: ${etcd.lendingError ?? 'the release of etcd is unknown'}`,
+      next: 'install etcdctl on the host, or delete the new inventory and run adopt again with --binaries TARBALL',
+    }
+  if (trouble === undefined) return undefined
+  const { url, cert } = accessTo(etcd, now)
+  if (wantsUser === true) return loginFor(etcd, url)
+  // A member without quorum still tells its status and gives a snapshot.
+  if (status !== undefined) return undefined
+  const authority = fileOf(etcd, 'trusted-ca-file') ?? fileOf(etcd, 'ca-file')
+  if (url.startsWith('https:') && authority !== undefined)
+    return {
+      message: `it admits only clients with a certificate of ${authority}, and ${cert === '' ? 'its host has none' : `does not answer one with ${cert}`}`,
+      next: `put a client certificate that it admits ${besideOwn(etcd)}`,
+    }
+  return {
+    message: `it does not answer at ${url}: ${trouble}`,
+    next: 'see why in its log; it may be waiting for quorum',
+  }
+}
+
+function loginFor(etcd: FoundEtcd, url: string): Need {
+  if (!url.startsWith('https:') || etcd.settings['client-cert-auth'] !== 'true')
+    return {
+      message: "it needs the password of etcd's user root, and etcd-deploy logs in only with certificates",
+      next: 'save snapshots with etcdctl --user root snapshot save FILE, or disable authentication: etcdctl --user root auth disable',
+    }
+  const issue = caKeyOf(etcd) === undefined ? '' : '; or let adopt --convert issue one'
+  return {
+    message: "it needs a client certificate with the common name root, because etcd's authentication is on",
+    next: `put one ${besideOwn(etcd)}${issue}`,
+  }
+}
+
+function besideOwn(etcd: FoundEtcd): string {
+  return `into ${dirname(fileOf(etcd, 'cert-file') ?? '/etc/etcd/pki/server.crt')} on the host, as client.crt and client.key`
+}

@@ -1,0 +1,117 @@
+import { hostObstacles } from './host-obstacles.ts'
+import { socketsIn } from '../../../etcd/listening.ts'
+import { atLeast } from '../../../etcd/versions.ts'
+import { caKeyOf, clientCertificates } from '../../../observe/found/access.ts'
+import { logsInByCertificate } from '../../../observe/found/admission.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { versionOf, type Survey, type SurveyedMember } from '../survey/survey.ts'
+
+/** A fact that a conversion cannot cope with, and how to change it. */
+export interface Obstacle {
+  member: string
+  message: string
+  next: string
+}
+
+export function obstaclesTo(
+  survey: Survey,
+  now: Date,
+  isMeant: (member: SurveyedMember) => boolean = () => true,
+): Obstacle[] {
+  return [
+    ...survey.members.filter(isMeant).flatMap((member) => ofMember(member, survey, now)),
+    ...hostObstacles(survey),
+    ...ofCluster(survey),
+  ]
+}
+
+function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[] {
+  const { entry, etcd, error, address } = member
+  const name = entry.name || entry.id
+  const found = (message: string, next: string): Obstacle[] => [{ member: name, message, next }]
+  if (etcd === undefined)
+    return found(
+      `its host is not known: ${error?.message ?? 'no address'}`,
+      `if SSH uses another address than ${address}: add --nodes ${name}=ADDRESS; if the member is dead: etcd-deploy member remove ${name}`,
+    )
+  const { settings } = etcd
+  return [
+    ...(etcd.isDeleted
+      ? found('its data was deleted while it runs', 'save a snapshot now: etcd-deploy snapshot save FILE')
+      : []),
+    ...(etcd.data === undefined && !etcd.isDeleted
+      ? found(
+          `the host does not have its data directory ${etcd.dataDir} at the same path`,
+          'move its data to a new cluster instead: docs/adopt.md#by-snapshot',
+        )
+      : []),
+    ...(entry.peerUrls.length > 1
+      ? found(
+          `it has ${entry.peerUrls.length} peer URLs`,
+          `keep one: etcdctl member update ${entry.id} --peer-urls=${entry.peerUrls[0]}`,
+        )
+      : []),
+    ...(survey.members.some((other) => other !== member && other.address === address)
+      ? found(
+          'another member of the cluster runs on the same host, so the cluster does not survive the loss of that host',
+          'first replace it by a member on a host of its own',
+        )
+      : []),
+    ...portsOf(etcd, found),
+    ...(survey.isAuthOn ? loginOf(etcd, survey, now, found) : []),
+    ...(settings['force-new-cluster'] === 'true'
+      ? found(
+          'it starts with --force-new-cluster',
+          'remove this flag and restart it: it would leave the cluster at the next start',
+        )
+      : []),
+  ]
+}
+
+type Found = (message: string, next: string) => Obstacle[]
+
+function loginOf(etcd: FoundEtcd, { members }: Survey, now: Date, found: Found): Obstacle[] {
+  if (!logsInByCertificate(etcd))
+    return found(
+      "etcd's authentication is on, and users log in only by password (no client-cert-auth), which etcd-deploy cannot do",
+      'disable it, and leave it off while etcd-deploy manages the cluster: etcdctl --user root auth disable',
+    )
+  const hasRoot = clientCertificates(etcd, now)[0]?.cert.chain[0]?.name.cn === 'root'
+  if (hasRoot || members.some((each) => each.etcd !== undefined && caKeyOf(each.etcd) !== undefined)) return []
+  return found(
+    "etcd's authentication is on, and the host has no certificate with the common name root",
+    'disable it during the conversion: etcdctl --user root auth disable',
+  )
+}
+
+function portsOf({ settings }: FoundEtcd, found: Found): Obstacle[] {
+  const ports = new Set(socketsIn(settings['listen-client-urls'] ?? '').map(({ port }) => port))
+  if (ports.size < 2) return []
+  return found(
+    `it serves clients on the ports ${[...ports].join(' and ')}, and the inventory has one`,
+    'let all clients use one port, and remove the other from listen-client-urls',
+  )
+}
+
+function ofCluster({ members, v2Keys }: Survey): Obstacle[] {
+  const versions = [...new Set(members.flatMap((member) => versionOf(member) ?? []))]
+  const [version = '3.3.0', ...others] = versions
+  const all = members.map(({ entry }) => entry.name || entry.id).join(', ')
+  return [
+    ...(others.length > 0
+      ? [{ member: all, message: `the members run ${versions.join(' and ')}`, next: 'finish the upgrade first' }]
+      : []),
+    ...(atLeast(version, '3.3.0')
+      ? []
+      : [
+          {
+            member: all,
+            message: `etcd ${version} is too old`,
+            next: 'upgrade to 3.3 first, one minor version after the other',
+          },
+        ]),
+    ...(v2Keys.length > 0 && atLeast(version, '3.6.0')
+      ? [{ member: all, message: 'it holds keys of the v2 API', next: 'delete them first' }]
+      : []),
+  ]
+}

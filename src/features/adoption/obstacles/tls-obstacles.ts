@@ -1,0 +1,65 @@
+import { issuerOf } from '../../../observe/found/admission.ts'
+import { certificateAt, fileOf, type FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { Obstacle } from './obstacles.ts'
+
+type Fix = Omit<Obstacle, 'member'>
+
+/** etcd-deploy manages members without TLS, and members with one CA for clients and peers. */
+export function tlsObstacles(etcd: FoundEtcd, isAlone: boolean): Fix[] {
+  const { settings } = etcd
+  const clients = (settings['listen-client-urls'] ?? 'http:').includes('https:')
+  const peers = (settings['listen-peer-urls'] ?? 'http:').includes('https:')
+  // etcd ignores these flags if it has certificates, and they have no effect on a listener without TLS.
+  const isAuto = (kind: '' | 'peer-'): boolean =>
+    settings[`${kind}auto-tls`] === 'true' && settings[`${kind}cert-file`] === undefined
+  const automatic = [...(clients && isAuto('') ? [autoTls] : []), ...(peers && isAuto('peer-') ? [peerAutoTls] : [])]
+  if (automatic.length > 0) return automatic
+  if (peers && !clients) return [peersOnly]
+  // A member without peers gets TLS for them, too.
+  if (clients && !peers && !isAlone) return [clientsOnly]
+  if (!clients) return []
+  const [server, peer] = ['cert-file', peers ? 'peer-cert-file' : 'cert-file'].map(
+    (flag) => certificateAt(etcd, fileOf(etcd, flag))?.chain[0],
+  )
+  if (server === undefined || peer === undefined) return [unreadable]
+  const [one, other] = [server, peer].map((leaf) => issuerOf(etcd, leaf)?.fingerprint)
+  return one === other ? [] : [twoCas]
+}
+
+function inRounds(message: string, rounds: readonly string[]): Fix {
+  const steps = rounds.map((round, index) => (rounds.length === 1 ? round : `(${index + 1}) ${round}`)).join('; ')
+  return {
+    message,
+    next: `restart one member after the other${rounds.length === 1 ? '' : ', for each step'}: ${steps}. See docs/adopt.md#change-tls-before-the-conversion`,
+  }
+}
+
+const autoTls = inRounds('it creates its certificate for clients itself (auto-tls)', [
+  'replace auto-tls by cert-file and key-file, with a certificate of one CA for all members',
+])
+
+const peerAutoTls = inRounds('it creates its certificate for peers itself (peer-auto-tls)', [
+  'run etcdctl member update ID --peer-urls=http://ADDRESS:PORT, and set http in its listen-peer-urls and initial-advertise-peer-urls',
+  'remove peer-auto-tls; then run adopt again, which names the next steps if clients use TLS',
+])
+
+const clientsOnly = inRounds('it uses TLS only for its clients', [
+  "set peer-cert-file, peer-key-file and peer-trusted-ca-file, with a certificate of the clients' CA",
+  'run etcdctl member update ID --peer-urls=https://ADDRESS:PORT, and set https in its listen-peer-urls and initial-advertise-peer-urls',
+])
+
+const peersOnly = inRounds('it uses TLS only for its peers', [
+  "set cert-file and key-file, with a certificate of the peers' CA, and add https URLs with the same port to listen-client-urls",
+  'once all clients use https, remove the http URLs, and set https in advertise-client-urls',
+])
+
+const twoCas = inRounds('clients and peers use different CAs, and etcd-deploy manages only one', [
+  "append the clients' CA to peer-trusted-ca-file",
+  "set peer-cert-file and peer-key-file to a certificate of the clients' CA",
+  'remove the previous CA from peer-trusted-ca-file, and set peer-cert-allowed-cn, so that no client can act as a peer',
+])
+
+const unreadable: Fix = {
+  message: 'its certificates cannot be read',
+  next: 'check the paths in its settings (cert-file, peer-cert-file)',
+}

@@ -1,0 +1,88 @@
+import { refusedError, exitCode, type ExitCode } from '../../../base/errors.ts'
+import type { DeployError } from '../../../base/errors.ts'
+import { combineErrors } from '../../../base/errors.ts'
+import { stage } from '../../../api/playbook.ts'
+import { peerUrl } from '../../../etcd/urls.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { turnOf } from '../../../observe/members.ts'
+import { seeMembers } from '../../../session/found/see-members.ts'
+import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { notConfirmed } from '../../../session/confirm.ts'
+import { narrowed } from '../../../session/inventory/find-node.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import { withSession } from '../../../session/session.ts'
+import { readAdopted } from '../adopted.ts'
+import type { ConsentOptions } from '../differences/consent.ts'
+import { confirmReadmitted } from './readmitted.ts'
+import { replacedProgram } from './replaced-program.ts'
+import { requiringUnits } from './requiring-units.ts'
+import { revertMembers } from '../conversion/steps.ts'
+import { refuseUnread } from '../survey/unread-hosts.ts'
+
+/** Lets converted members run again as before. */
+export function revert(names: string, options: ChangeOptions & ConsentOptions): Promise<ExitCode> {
+  return withSession({ command: 'adopt --revert' }, options, async (session) => {
+    const { cluster, ask, emit } = session
+    const named = narrowed(cluster, names, '--revert')
+    const { seen } = await seeMembers(session)
+    const runsAsBefore = (name: string): boolean => {
+      const host = reached(seen, name)
+      return host?.found !== undefined && readAdopted(cluster, host) === undefined
+    }
+    // A run that was interrupted may have returned some of them.
+    const on = new Set([...(named ?? [])].filter((name) => !runsAsBefore(name)))
+    if (on.size === 0) {
+      emit({ type: 'note', message: `${names} runs as before already` })
+      return exitCode.done
+    }
+    refuseUnread(seen, on)
+    const store = await session.state.openPki()
+    const recordOf = (name: string) => readAdopted(cluster, reached(seen, name))
+    const reasons = [
+      ...[...on].flatMap((name) => whyNot(cluster, name, seen, store)),
+      ...(await requiringUnits(session, on)),
+      ...(await Promise.all([...on].map((name) => replacedProgram(session, name, recordOf(name))))).flat(),
+    ]
+    if (reasons.length > 0)
+      throw combineErrors(reasons, `${reasons.length} reasons prevent the return; nothing was changed`)
+    if (cluster.tls.mode === 'mutual' && options.allowAccessChanges !== true)
+      await confirmReadmitted(
+        ask,
+        store?.revoked ?? [],
+        [...on].flatMap((name) => recordOf(name) ?? []),
+      )
+    if (!(await ask.confirm(`Return ${[...on].join(', ')} to the previous tool?`, '--yes'))) throw notConfirmed()
+    const stages = [stage('the members run as before', [revertMembers])]
+    const turns = reachedHosts(seen)
+      .filter(([name]) => on.has(name))
+      .toSorted(([, one], [, other]) => turnOf(one) - turnOf(other))
+    for (const [name] of turns) {
+      // Members that were returned before count for the quorum, too.
+      const now = await seeMembers(session)
+      const about = { may: 'change', adopts: true, isCertain: true, operation: 'adopt' } as const
+      await runStages({ ...session, cluster: now.cluster, on: new Set([name]) }, stages, options, about)
+    }
+    emit({ type: 'note', message: `${[...on].join(', ')}: returned to the previous tool, with the same data` })
+    return exitCode.done
+  })
+}
+
+/** The previous set-up still has its old release, addresses and CA. */
+function whyNot(cluster: Cluster, name: string, seen: ObservedState, store: PkiStore | undefined): DeployError[] {
+  const on = reached(seen, name)
+  const node = cluster.nodes.find((each) => each.name === name)
+  const adopted = readAdopted(cluster, on)
+  const refused = (message: string, next?: string): DeployError[] => [refusedError({ host: name, message, next })]
+  if (on === undefined || node === undefined || adopted === undefined)
+    return refused('it was not converted by etcd-deploy adopt, so there is nothing to return to')
+  const version = on.etcd?.status?.version ?? cluster.version
+  if (version !== adopted.version)
+    return refused(`it runs etcd ${version} now, and its previous set-up has ${adopted.version}`)
+  if (peerUrl(cluster, node) !== adopted.peerUrl)
+    return refused(`its peer URL is ${peerUrl(cluster, node)} now, and its previous set-up has ${adopted.peerUrl}`)
+  if (store !== undefined && cluster.tls.mode !== 'off' && !store.trusted.includes(1))
+    return refused('the members no longer trust the CA of its previous certificates')
+  return []
+}

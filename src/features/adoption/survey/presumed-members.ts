@@ -1,0 +1,55 @@
+import type { MemberEntry, MemberList } from '../../../etcd/etcdctl-output.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+
+/** Without quorum or credentials, no member tells the member list. This one comes from the settings and logs of the running processes. */
+export function presumedMembers(etcds: readonly FoundEtcd[]): MemberList {
+  const running = etcds.map(entryOf)
+  const missing = new Map(
+    etcds
+      .flatMap(initialMembers)
+      .filter(({ peerUrls }) => !running.some((entry) => entry.peerUrls.some((url) => peerUrls.includes(url))))
+      .map((entry) => [entry.peerUrls.join(), entry]),
+  )
+  // A member that has changed its address is still in the settings of the others.
+  const others = [...missing.values()].filter(({ name }) => !running.some((entry) => entry.name === name))
+  return { clusterId: etcds[0]?.ids?.clusterId ?? 'unknown', members: [...running, ...others] }
+}
+
+/** The members with which an etcd was first started. Later changes of the membership are missing. */
+export function initialMembers({ settings }: FoundEtcd): MemberEntry[] {
+  const pairs = listIn(settings['initial-cluster']).flatMap((pair) => {
+    const [, name, url] = /^([^=]+)=(.+)$/.exec(pair) ?? []
+    return name === undefined || url === undefined ? [] : [{ name, url }]
+  })
+  return [...Map.groupBy(pairs, ({ name }) => name)].map(([name, urls]) => ({
+    id: '',
+    name,
+    peerUrls: urls.map(({ url }) => url),
+    clientUrls: [],
+    isLearner: false,
+  }))
+}
+
+/** If root may not read the logs, a shared token and a known name must do. */
+export function isSameCluster(seed: FoundEtcd, other: FoundEtcd): boolean {
+  if (seed.ids !== undefined && other.ids !== undefined) return seed.ids.clusterId === other.ids.clusterId
+  return (
+    seed === other ||
+    (seed.settings['initial-cluster-token'] === other.settings['initial-cluster-token'] &&
+      initialMembers(seed).some(({ name }) => name === other.settings['name']))
+  )
+}
+
+function entryOf({ settings, ids }: FoundEtcd): MemberEntry {
+  return {
+    id: ids?.memberId ?? '',
+    name: settings['name'] ?? 'default',
+    peerUrls: listIn(settings['initial-advertise-peer-urls'] ?? 'http://localhost:2380'),
+    clientUrls: listIn(settings['advertise-client-urls'] ?? 'http://localhost:2379'),
+    isLearner: false,
+  }
+}
+
+function listIn(text = ''): string[] {
+  return text.split(/[\s,]+/).filter((word) => word !== '')
+}

@@ -1,0 +1,198 @@
+import { DeployError, usageError } from '../../../base/errors.ts'
+import {
+  parseEndpointStatus,
+  parseMemberList,
+  type EndpointStatus,
+  type MemberEntry,
+  type MemberList,
+} from '../../../etcd/etcdctl-output.ts'
+import { isLoopback, isWildcard, placeIn } from '../../../etcd/urls.ts'
+import { canonicalAddress } from '../../../inventory/address.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { closeAll } from '../../../session/connect.ts'
+import { checkKind } from './kinds.ts'
+import { initialMembers, isSameCluster, presumedMembers } from './presumed-members.ts'
+import { reachHosts, type Askable, type Reached, type Reaching } from './reach-hosts.ts'
+
+/** A running cluster that etcd-deploy has not set up, as its hosts and its own member list show it. */
+export interface Survey {
+  clusterId: string
+  members: readonly SurveyedMember[]
+  /** No member has reported the list, so it comes from their settings. */
+  isPresumed?: boolean
+  isAuthOn: boolean
+  /** The first keys of the API that etcd had before version 3. */
+  v2Keys: readonly string[]
+  /** Other clusters on these hosts. */
+  besides: readonly FoundEtcd[]
+}
+
+export interface SurveyedMember {
+  entry: MemberEntry
+  /** The address that SSH uses. */
+  address: string
+  /** Undefined if the host was not reached, or if the member does not run there. */
+  etcd: FoundEtcd | undefined
+  status: EndpointStatus | undefined
+  error: Error | undefined
+  /** Why a read through the member failed. */
+  trouble?: string | undefined
+  /** It answers only users of etcd's authentication. */
+  wantsUser?: boolean
+}
+
+/** The release that a member runs. */
+export function versionOf({ status, etcd }: Pick<SurveyedMember, 'status' | 'etcd'>): string | undefined {
+  return status?.version ?? (etcd?.version === '' ? undefined : etcd?.version)
+}
+
+export interface Surveying extends Reaching {
+  /** SSH addresses by the names of members. */
+  places: ReadonlyMap<string, string>
+  /** The client port that selects one of several clusters on the same hosts. */
+  port: number | undefined
+}
+
+/** Finds the cluster from any of its members: the others are in etcd's member list. */
+export async function surveyCluster(addresses: readonly string[], about: Surveying): Promise<Survey> {
+  const hosts = new Map<string, Reached>()
+  try {
+    return await surveyWith(hosts, addresses, about)
+  } finally {
+    closeAll(new Map([...hosts].map(([address, { connection }]) => [address, connection])))
+  }
+}
+
+async function surveyWith(
+  hosts: Map<string, Reached>,
+  addresses: readonly string[],
+  about: Surveying,
+): Promise<Survey> {
+  await reachHosts(addresses, about, hosts)
+  const seeds = seedsOn(hosts, about.port)
+  const running = addresses.filter((address) => hosts.get(address)?.etcds.length !== 0)
+  const { list, isPresumed } = await listMembers(hosts, seeds, about)
+  // etcd sorts them by their IDs. Members may have the same name.
+  const nameAndPlace = ({ name, peerUrls }: MemberEntry): string => `${name} ${peerUrls.join(' ')}`
+  const entries = list.members.toSorted((one, other) =>
+    nameAndPlace(one).localeCompare(nameAndPlace(other), 'en', { numeric: true }),
+  )
+  const whereabouts = entries.map((entry) => addressOf(entry, running, about.places))
+  await reachHosts(whereabouts, about, hosts)
+  const members = await Promise.all(entries.map((entry, index) => memberAt(entry, whereabouts[index] ?? '', hosts)))
+  const own = new Set(members.flatMap(({ etcd }) => etcd ?? []))
+  const found = [...hosts.values()].flatMap(({ etcds }) => etcds)
+  const answers = await Promise.all(found.filter(({ etcd }) => own.has(etcd)).map(({ answers }) => answers()))
+  return {
+    clusterId: list.clusterId,
+    members,
+    isPresumed,
+    isAuthOn: answers.some((each) => each.has('auth')),
+    v2Keys: (answers[0]?.get('v2') ?? '').split(' ').filter((key) => key !== ''),
+    besides: found.flatMap(({ etcd }) => (own.has(etcd) || etcd.isEmbedded === true ? [] : [etcd])),
+  }
+}
+
+/** One of the given hosts is enough: the others may be dead members. */
+function seedsOn(hosts: ReadonlyMap<string, Reached>, port: number | undefined): Askable[] {
+  const isAnyRunning = [...hosts.values()].some(({ etcds }) => etcds.length > 0)
+  return [...hosts].flatMap(([address, { connection, etcds, error }]) => {
+    if (isAnyRunning && etcds.length === 0) return []
+    if (connection.kind !== 'connected') throw connection.error
+    if (error !== undefined) throw error
+    return [chosen(etcds, port, address)]
+  })
+}
+
+/** If the first member does not tell the list, as without credentials on its host, one of those in its settings may. */
+async function listMembers(
+  hosts: Map<string, Reached>,
+  [first, ...others]: readonly Askable[],
+  about: Surveying,
+): Promise<{ list: MemberList; isPresumed: boolean }> {
+  if (first === undefined) throw usageError('give the address of a host where a member of the cluster runs')
+  const listOf = async ({ answers }: Askable) => parseMemberList((await answers()).get('members') ?? '')
+  const own = await listOf(first)
+  if (own !== undefined) return { list: own, isPresumed: false }
+  const known = [first, ...others].flatMap(({ etcd }) => initialMembers(etcd))
+  await reachHosts(
+    known.map((entry) => addressOf(entry, [...hosts.keys()], about.places)),
+    about,
+    hosts,
+  )
+  const all = [...hosts.values()].flatMap(({ etcds }) => etcds).filter(({ etcd }) => isSameCluster(first.etcd, etcd))
+  const reported = (await Promise.all(all.map(listOf))).find((list) => list !== undefined)
+  // One host may have been reached at two addresses.
+  const once = new Map(all.map(({ etcd }) => [etcd.ids?.memberId ?? etcd.settings['name'], etcd]))
+  return { list: reported ?? presumedMembers([...once.values()]), isPresumed: reported === undefined }
+}
+
+/** Without `--port`, the cluster on the usual port, else the only one. */
+function chosen(all: readonly Askable[], port: number | undefined, address: string): Askable {
+  // The ports of a program that only contains etcd are unknown.
+  const own = all.filter(({ etcd }) => etcd.isEmbedded !== true)
+  const etcds = own.length > 0 ? own : all
+  const [only] = etcds
+  if (only === undefined)
+    throw usageError(`no etcd runs on ${address}`, 'give the address of a host where a member of the cluster runs now')
+  const found = etcds.find(({ etcd }) => listensAt(etcd, port ?? 2379)) ?? (port === undefined ? only : undefined)
+  if (found === undefined) throw usageError(`--port ${port}: no etcd on ${address} listens there`)
+  checkKind(found.etcd, address)
+  return found
+}
+
+export function clientPortOf({ settings }: FoundEtcd): number {
+  return placeIn((settings['listen-client-urls'] ?? '').split(',')[0] ?? '')?.port ?? 2379
+}
+
+function listensAt(etcd: FoundEtcd, port: number): boolean {
+  return (etcd.settings['listen-client-urls'] ?? 'http://localhost:2379')
+    .split(',')
+    .some((url) => placeIn(url)?.port === port)
+}
+
+/** A loopback address means the host that has reported it, never the controller. */
+function addressOf(entry: MemberEntry, given: readonly string[], places: ReadonlyMap<string, string>): string {
+  const place = places.get(entry.name) ?? places.get(entry.id)
+  if (place !== undefined) return place
+  const [url = ''] = entry.peerUrls
+  const { address = '' } = placeIn(url) ?? {}
+  const isLocal = isLoopback(address) || isWildcard(address) || address === 'localhost' || url.startsWith('unix')
+  return isLocal ? (given[0] ?? address) : canonicalAddress(address)
+}
+
+async function memberAt(
+  entry: MemberEntry,
+  presumed: string,
+  hosts: ReadonlyMap<string, Reached>,
+): Promise<SurveyedMember> {
+  const isThis = ({ etcd }: Askable): boolean => etcd.ids?.memberId === entry.id
+  // SSH may not reach the peer address of the very host that the user has named.
+  const [address, reached] = [...hosts]
+    .filter(([each]) => each === presumed)
+    .concat([...hosts])
+    .find(([, { etcds }]) => etcds.some(isThis)) ?? [presumed, hosts.get(presumed)]
+  const nothing = { entry, address, etcd: undefined, status: undefined }
+  if (reached?.connection.kind !== 'connected') return { ...nothing, error: reached?.connection.error }
+  for (const each of reached.etcds) {
+    const { etcd } = each
+    if (etcd.isEmbedded === true || (etcd.ids !== undefined && !isThis(each))) continue
+    const answers = await each.answers()
+    const status = parseEndpointStatus(answers.get('status') ?? '')
+    // With authentication, some releases tell their status only to a user.
+    const hasName = (status === undefined || entry.id === '') && (etcd.settings['name'] ?? 'default') === entry.name
+    if (isThis(each) || status?.memberId === entry.id || hasName)
+      return {
+        entry,
+        address,
+        etcd,
+        status,
+        error: undefined,
+        trouble: answers.get('trouble'),
+        wantsUser: answers.has('auth'),
+      }
+  }
+  const why = reached.etcds.length === 0 ? 'no etcd runs there' : 'the etcd there is another member, or does not answer'
+  const tried = `look for the member at ${address}`
+  return { ...nothing, error: reached.error ?? new DeployError({ host: entry.name || entry.id, message: why, tried }) }
+}

@@ -1,0 +1,67 @@
+import type { Stage, Step } from '../../../engine/playbook.ts'
+import { isLoopback, placeIn } from '../../../etcd/urls.ts'
+import type { Cluster, Tls } from '../../../inventory/model.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '../../../observe/state.ts'
+import type { DesiredState } from '../../../desired/state.ts'
+
+/** The goal of one stage while TLS is being enabled. */
+export type TlsTarget = 'both for clients' | 'TLS between members' | 'TLS alone'
+
+const plain: Record<TlsTarget, Tls['plain']> = {
+  'both for clients': { peers: true, clients: true },
+  'TLS between members': { peers: false, clients: true },
+  'TLS alone': undefined,
+}
+
+export function isTlsTarget(target: string | undefined): target is TlsTarget {
+  return target !== undefined && Object.hasOwn(plain, target)
+}
+
+export function withTlsStage(cluster: Cluster, target: TlsTarget): Cluster {
+  const { plain: _, ...tls } = cluster.tls
+  const wanted = plain[target]
+  return { ...cluster, tls: wanted === undefined ? tls : { ...tls, plain: wanted } }
+}
+
+export interface TlsStage {
+  name: string
+  target: TlsTarget
+  steps: readonly Step<DesiredState, ObservedState>[]
+  pause?: string
+}
+
+/** The URLs that the running processes listen on show whether a stage is reached. A later stage includes the earlier ones. */
+export function tlsStages(stages: readonly TlsStage[]): Stage<DesiredState, ObservedState, TlsTarget>[] {
+  return stages.map((stage) => ({
+    ...stage,
+    reached: (_, seen) => reachedHosts(seen).every(([, on]) => reaches[stage.target](listens(on))),
+    begun: (_, seen) => reachedHosts(seen).some(([, on]) => reaches[stage.target](listens(on))),
+  }))
+}
+
+interface Listens {
+  clients: string[]
+  peers: string[]
+}
+
+const reaches: Record<TlsTarget, (listens: Listens) => boolean> = {
+  'both for clients': ({ clients }) => clients.some(isHttps),
+  'TLS between members': ({ clients, peers }) => clients.some(isHttps) && peers.length > 0 && peers.every(isHttps),
+  'TLS alone': ({ clients, peers }) => peers.every(isHttps) && hasOnlyTls(clients) && peers.length > 0,
+}
+
+/** `client.loopback: 'http'` keeps http on loopback, but no address serves both any longer. */
+function hasOnlyTls(clients: readonly string[]): boolean {
+  const staysPlain = (url: string): boolean =>
+    isLoopback(placeIn(url)?.address ?? '') && !clients.includes(url.replace('http:', 'https:'))
+  return clients.some(isHttps) && clients.every((url) => isHttps(url) || staysPlain(url))
+}
+
+function listens({ process }: ReachedHost): Listens {
+  const urls = (name: string): string[] => process?.environment[name]?.split(',') ?? []
+  return { clients: urls('ETCD_LISTEN_CLIENT_URLS'), peers: urls('ETCD_LISTEN_PEER_URLS') }
+}
+
+export function isHttps(url: string): boolean {
+  return url.startsWith('https:')
+}

@@ -1,0 +1,41 @@
+import type { Problem } from '../../../engine/problem.ts'
+import { converge } from '../../../engine/run.ts'
+import { setAsideAt } from '../../../observe/archived-data.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { checkClusterId } from '../../../preflight/data/other-cluster.ts'
+import { downProvider } from './provider.ts'
+import { contextOf, type Session } from '../../../session/session.ts'
+
+interface Ending {
+  moreProblems?: ((seen: ObservedState) => Problem[]) | undefined
+  /** A restore ends the members, and still needs their binaries and the secrets of features. */
+  isRestoring?: boolean
+}
+
+/** Removes the members of the cluster with this ID from the hosts of the session, and renames their data. */
+export async function endMembers(
+  session: Session,
+  clusterId: string,
+  { moreProblems = () => [], isRestoring = false }: Ending = {},
+): Promise<void> {
+  const { default: playbook } = await import('../../../../playbooks/down.ts')
+  const stages = playbook({ purge: false }).stages.map((stage) => ({ ...stage, name: 'the old cluster is removed' }))
+  const provider = downProvider(session.cluster, {
+    clusterId,
+    keepsBinaries: isRestoring,
+    keepsSecrets: isRestoring,
+    ...(isRestoring && { ifLost }),
+  })
+  const check = (now: ObservedState): Problem[] => [
+    ...provider.check(now),
+    ...checkClusterId(now, clusterId),
+    ...moreProblems(now),
+  ]
+  const { seen } = await converge(stages, { ...provider, check, certainToChange: true }, contextOf(session))
+  for (const { hosts, folders } of setAsideAt(session.cluster, seen))
+    session.emit({ type: 'note', message: `${hosts.join(', ')}: the old data is kept in ${folders.join(' and ')}` })
+}
+
+function ifLost(name: string): string[] {
+  return [`if this host is dead or switched off, run the same command again with ${name} in --gone`]
+}

@@ -1,0 +1,64 @@
+import type { Cluster } from '../../../inventory/model.ts'
+import { hostsProvider, type HostsProvider } from '../../../session/hosts-provider.ts'
+import { hostProbe } from '../../../observe/probe/host.ts'
+import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
+import { mayBeLost } from '../../../preflight/lost-host.ts'
+import { reachedHosts } from '../../../observe/state.ts'
+import { unreachableProblems } from '../../../preflight/unreachable.ts'
+
+interface Removal {
+  /** Nodes whose hosts may stay unreachable. */
+  without?: ReadonlySet<string>
+  /** The ID that etcd gave this cluster, if known. */
+  clusterId?: string | undefined
+  keepsBinaries?: boolean
+  keepsSecrets?: boolean
+  /** The advice for a host that does not answer. */
+  ifLost?: (name: string) => string[]
+}
+
+/**
+ * Removes all members and their files, without a quorum check. Accepts an unfinished operation, because after a permanent quorum loss only
+ * `down` can end it.
+ */
+export function downProvider(
+  cluster: Cluster,
+  { without = new Set(), clusterId, keepsBinaries = false, keepsSecrets = false, ifLost = waysOfDown }: Removal = {},
+): HostsProvider {
+  return {
+    ...hostsProvider(cluster, undefined),
+    probes: (host) => cluster.nodes.filter(({ name }) => name === host).map((node) => hostProbe(cluster, node)),
+    check(seen) {
+      const unreachable = cluster.nodes.flatMap((node) => {
+        const isLost = without.has(node.name)
+        const also = [
+          ...(isLost
+            ? [`a restore without this host needs: etcd-deploy snapshot restore FILE --gone ${node.name}`]
+            : ifLost(node.name)),
+          `if this host ever starts again, its member accepts writes; to stop it, run there as root: systemctl disable --now ${cluster.service.name}`,
+        ]
+        const isAway = isLost || mayBeLost(cluster, node.name, seen)
+        const problems = unreachableProblems(node, seen, { forming: false, also: isAway ? also : [] })
+        return isLost ? problems.map((problem) => ({ ...problem, warning: true as const })) : problems
+      })
+      const foreign = reachedHosts(seen).flatMap(([host, on]) => checkHostIsOurs(cluster, host, on, clusterId))
+      return [...unreachable, ...foreign]
+    },
+    guard: () => undefined,
+    prepare: () =>
+      Promise.resolve({
+        cluster,
+        formation: { kind: 'bootstrap', token: '' },
+        members: new Map(),
+        keepsBinaries,
+        keepsSecrets,
+      }),
+  }
+}
+
+function waysOfDown(name: string): string[] {
+  return [
+    `if this host is lost permanently: etcd-deploy down --without ${name}`,
+    `or, to restore a snapshot without it: etcd-deploy snapshot restore --replace FILE --gone ${name}`,
+  ]
+}

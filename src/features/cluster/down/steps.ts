@@ -1,0 +1,124 @@
+import { areInstalled } from '../../../desired/installed-binaries.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { otherOwnerOf, formerConfigOf } from '../../../observe/ownership.ts'
+import { hasMemberData } from '../../../observe/member-data.ts'
+import type { ReachedHost } from '../../../observe/state.ts'
+import { ownWrappers } from '../../../observe/wrappers.ts'
+import type { EtcdStep } from '../../../desired/state.ts'
+import { changeEach, memberFolders, stopped, without } from '../../../steps/host-change.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+
+/** Stops and disables all members at once, because the cluster is being removed. */
+export const disableMember: EtcdStep = {
+  name: 'stop',
+  reservedFor: 'down',
+  next: ({ cluster }, seen) =>
+    changeEach(seen, (on) => {
+      if (!on.files.has(layoutOf(cluster).unit) && on.process === undefined) return undefined
+      if (on.process === undefined && !on.unit.enabled && on.unit.active !== 'activating') return undefined
+      return {
+        what: 'stop and disable the member',
+        why: 'the cluster is being removed',
+        script: {
+          text: 'systemctl disable --now "$1.service" 2>&1; systemctl reset-failed "$1.service" 2>/dev/null || :',
+          args: [cluster.service.name],
+        },
+        timeoutMs: 120_000,
+        after: (now) => ({ ...stopped(now), unit: { ...now.unit, active: 'inactive', enabled: false } }),
+      }
+    }),
+}
+
+/**
+ * Renames `member/` in the data directory and in a separate WAL directory, or deletes it with `--purge`. It stays in the same directory,
+ * which may be a mount point.
+ */
+export function archiveData({ purge }: { purge: boolean }): EtcdStep {
+  return {
+    name: 'data',
+    reservedFor: 'down',
+    next: ({ cluster }, seen) =>
+      changeEach(seen, (on, host) => {
+        const own = clusterOn(cluster, host)
+        const { data, wal = '' } = own.paths
+        const hasArchive = [...on.dataEntries, ...on.walEntries].some((entry) => entry.startsWith('member.'))
+        if (!hasMemberData(own, on) && !(purge && hasArchive)) return undefined
+        return {
+          what: purge ? `delete the data in ${data}` : `rename the data in ${data}`,
+          why: purge ? '--purge was given and confirmed' : 'data is deleted only with --purge',
+          script: { text: purge ? deleteData : renameData, args: [data, wal] },
+          timeoutMs: 300_000,
+          after: (now) => ({ dataEntries: [], walEntries: [], files: without(now, memberFolders(own)) }),
+        }
+      }),
+  }
+}
+
+/** Removes the unit, settings, certificates, binaries and formed marker. The accounts stay, because they own the data. */
+export const removeFiles: EtcdStep = {
+  name: 'files',
+  reservedFor: 'down',
+  next: ({ cluster, keepsBinaries = false }, seen) =>
+    changeEach(seen, (on) => {
+      const areOwn = areOwnBinaries(cluster, on)
+      const left = ours(cluster, on, hasOwnBinaries(cluster, on) && !keepsBinaries)
+      if (left.length === 0) return undefined
+      const at = layoutOf(cluster)
+      return {
+        what: keepsBinaries ? 'remove service and settings' : 'remove service, binaries and settings',
+        why: `${left.join(', ')} left`,
+        script: {
+          text: removeAll,
+          args: [
+            cluster.paths.bin,
+            cluster.paths.config,
+            at.adminDir,
+            at.stateDir,
+            at.unit,
+            ownWrappers(cluster, on).join(' '),
+            areOwn && !keepsBinaries ? at.binarySums : '',
+            areOwn ? at.nextDir : '',
+            formerConfigOf(cluster, on) ?? '',
+            at.etcd,
+            at.etcdctl,
+            at.etcdutl,
+          ],
+        },
+        timeoutMs: 60_000,
+        after: (now) => ({ formed: undefined, files: without(now, left) }),
+      }
+    }),
+}
+
+/** With `binaries.installed`, a later `up` or restore has no other source, even if `adopt` has copied the programs there. */
+function areOwnBinaries(cluster: Cluster, on: ReachedHost): boolean {
+  return otherOwnerOf(cluster, on, 'binaries') === undefined && !areInstalled(cluster, on)
+}
+
+/** Whether `removeFiles` finds binaries to delete. */
+export function hasOwnBinaries(cluster: Cluster, on: ReachedHost): boolean {
+  return on.files.has(layoutOf(cluster).binarySums) && areOwnBinaries(cluster, on)
+}
+
+function ours(cluster: Cluster, on: ReachedHost, withBinaries: boolean): string[] {
+  const at = layoutOf(cluster)
+  const pushed = withBinaries ? [at.binarySums] : []
+  return [
+    at.unit,
+    ...ownWrappers(cluster, on),
+    at.env,
+    at.tlsDir,
+    at.adminDir,
+    at.stateDir,
+    at.formed,
+    ...pushed,
+  ].filter((path) => on.files.has(path))
+}
+
+const renameData = shellFile(import.meta.url, '../../../steps/rename-data.sh')
+
+const deleteData = shellFile(import.meta.url, '../../../steps/delete-data.sh')
+
+const removeAll = shellFile(import.meta.url, './remove-files.sh')

@@ -1,0 +1,66 @@
+import type { Colors } from '../../ui/colors.ts'
+import { cleanLine } from '../../ui/text.ts'
+import { diffPrinter } from '../../ui/diff.ts'
+import { countText } from '../../ui/units.ts'
+
+type PlannedWave = readonly PlannedChange[]
+
+interface PlannedChange {
+  host: string
+  what: string
+  why: string
+  diff?: string | undefined
+  /** The member that this change restarts. */
+  takesDown?: string | undefined
+}
+
+/** Formats the changes that `up` would make. `inPki` lists the files that it would first create in `pki/` on the controller. */
+export function planText(inPki: readonly string[], waves: readonly PlannedWave[], colors: Colors): string {
+  if (waves.length + inPki.length === 0) return `${colors.green('✔')} Nothing to change: the hosts match the inventory.`
+  const printDiffs = diffPrinter(colors)
+  const here = inPki.length === 0 ? [] : [colors.bold('On this machine, in pki/'), `  ${inPki.join(', ')}`]
+  const lines = waves.flatMap((wave, index) => [
+    colors.bold(`Wave ${index + 1}`),
+    ...alike(wave).flatMap((same) => [...heading(same, colors), ...printDiffs(same).map((line) => `    ${line}`)]),
+  ])
+  const restarts = waves.flat().flatMap((change) => change.takesDown ?? [])
+  const ending =
+    restarts.length === 0 ? 'No member restarts.' : `Members that restart, in this order: ${restarts.join(', ')}.`
+  const changes = waves.flat()
+  const hosts = new Set(changes.map(({ host }) => host)).size
+  const count = changes.length === 0 ? '' : `${countText(changes.length, 'change')} on ${countText(hosts, 'host')}. `
+  return [...here, ...lines, `${count}${ending}`].join('\n')
+}
+
+/** Groups the hosts that get the same change. */
+function alike(wave: PlannedWave): PlannedChange[][] {
+  const groups = Map.groupBy(wave, ({ what, why, takesDown }) => JSON.stringify([what, why, takesDown]))
+  return [...groups.values()]
+}
+
+function heading(same: readonly PlannedChange[], colors: Colors): string[] {
+  const [first] = same
+  if (first === undefined) return []
+  const { what, why, takesDown } = first
+  const hosts = same.map(({ host }) => colors.cyan(cleanLine(host))).join(', ')
+  const restarts = takesDown === undefined ? '' : colors.yellow(` (restarts ${takesDown})`)
+  return [`  ${hosts}: ${cleanLine(what)}${restarts}`, `    ${colors.dim(cleanLine(why))}`]
+}
+
+/** The format for `--json`. */
+export interface PlanJson {
+  v: 1
+  type: 'plan'
+  cluster: string
+  /** The files that `up` would first create in `pki/` on the controller. */
+  pki: readonly string[]
+  /** Applied one after the other. The changes of one wave are applied at the same time. */
+  waves: readonly PlannedWave[]
+}
+
+export function planJson(cluster: string, inPki: readonly string[], waves: readonly PlannedWave[]): PlanJson {
+  const planned = waves.map((wave) =>
+    wave.map(({ host, what, why, diff, takesDown }) => ({ host, what, why, diff, takesDown })),
+  )
+  return { v: 1, type: 'plan', cluster, pki: inPki, waves: planned }
+}

@@ -1,0 +1,33 @@
+import { observe } from '../../engine/observe.ts'
+import { allWaves, narrow, type Wave } from '../../engine/plan.ts'
+import type { Stage, Provider } from '../../engine/playbook.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { planJson, planText } from './plan-text.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { contextOf, type Session } from '../../session/session.ts'
+
+export async function planWaves<W, S, T>(
+  session: Session,
+  provider: Provider<W, S, T>,
+  stages: readonly Stage<W, S, T>[],
+): Promise<{ seen: S; waves: Wave<S>[] }> {
+  const context = { ...contextOf(session), probes: provider.probes }
+  const seen = provider.see(await observe(context, [...session.connections.keys()]))
+  refuse(session, provider.check(seen))
+  const want = await provider.prepare(seen, { purpose: 'plan' })
+  if (want === undefined) throw new Error('nothing was prepared')
+  refuse(session, provider.checkWanted(want, seen))
+  const waves = stages.flatMap((stage) => allWaves({ ...stage, steps: narrow(stage.steps, session.on) }, want, seen))
+  return { seen, waves }
+}
+
+/** Prints the plan on stdout. `inPki`: the changes in `pki/`. */
+export async function answerPlan<S>(
+  { cluster, answer }: Session,
+  options: CommonOptions,
+  { inPki, waves }: { inPki: readonly string[]; waves: readonly Wave<S>[] },
+): Promise<void> {
+  if (options.json === true) return answer(`${JSON.stringify(planJson(cluster.name, inPki, waves))}\n`)
+  answer(`${planText(inPki, waves, await colorsOf('stdout'))}\n`)
+}

@@ -1,0 +1,13 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { runStages } from '../../session/run-stages.ts'
+import { withSession } from '../../session/session.ts'
+
+export function restart(options: ChangeOptions): Promise<ExitCode> {
+  const sinceMs = Date.now()
+  return withSession({ command: 'restart' }, options, async (session) => {
+    const { default: playbook } = await import('../../../playbooks/restart.ts')
+    await runStages(session, playbook(sinceMs).stages, options, { may: 'restart', isCertain: true })
+    return exitCode.done
+  })
+}

@@ -1,0 +1,103 @@
+import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { activeAlarms } from '../../observe/active-alarms.ts'
+import { hasQuorum, isHealthy } from '../../observe/members.ts'
+import { missingUnits } from '../../preflight/missing-unit.ts'
+import { checkStartQuorum } from '../../preflight/quorum/start.ts'
+import { seeHosts } from '../../observe/hosts.ts'
+import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { quotaNow, wouldRaiseAlarm } from '../../observe/stored-database.ts'
+import { isAtQuota } from '../../etcd/quota.ts'
+import { recordedOperation, checkUnfinished } from '../../preflight/unfinished.ts'
+import { knownOperation } from '../../session/operation/registry.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { tellAlarms } from '../../session/print-cluster.ts'
+import { runStages } from '../../session/run-stages.ts'
+import { withSession, type Session } from '../../session/session.ts'
+import { reachedAmid } from '../../session/operation/record.ts'
+import { unreachable } from '../../session/connect.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+
+/** Starts all stopped members at once with their current files, or with `--on` only some of them. */
+export function start(options: ChangeOptions): Promise<ExitCode> {
+  const work = async (session: Session): Promise<ExitCode> => {
+    const { cluster, emit, connections } = session
+    const seen = await seeHosts(session)
+    const unfinished = await recordedOperation(session.state, seen)
+    const known = unfinished && (await knownOperation(unfinished))
+    const own = unfinished?.args['node']
+    // Only the unfinished operation may start the member that it adds or removes. Starting the others does not disturb it.
+    if (known === undefined || session.on?.has(String(own)) === true)
+      refuse(session, checkUnfinished(unfinished, undefined, seen))
+    const names = cluster.nodes.map(({ name }) => name).filter((name) => name !== own)
+    const { targets, notInstalled } = startTargets(names, session.on, seen)
+    const notStartable = missingUnits(cluster, seen, new Set(notInstalled))
+    if (targets.size === 0) refuse(session, notStartable)
+    refuse(session, checkStartQuorum(cluster, seen, targets))
+    const { default: playbook } = await import('../../../playbooks/start.ts')
+    const { seen: after } = await runStages({ ...session, on: targets }, playbook.stages, options, {
+      ...known?.running,
+      ...(unfinished && { operation: unfinished.name }),
+      may: 'restart',
+      withoutUnreachable: true,
+    })
+    const absent = unreachable(connections).filter((name) => targets.has(name))
+    const [unhealthy] = [...targets].filter((name) => !absent.includes(name) && !isHealthy(reached(after, name)))
+    if (unhealthy !== undefined)
+      throw new DeployError({
+        message: `${unhealthy} runs, but is not healthy`,
+        host: unhealthy,
+        next: ['see the cause with: etcd-deploy status', `then restart it: etcd-deploy restart --on ${unhealthy}`],
+      })
+    failIfFull(cluster, seen, after)
+    if (hasQuorum(cluster, seen)) failOnNewAlarm(seen, after)
+    tellAlarms(session, after)
+    if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
+    refuse(session, notStartable)
+    if (absent.length === 0) return exitCode.done
+    throw new DeployError({
+      message: `could not reach ${absent.join(', ')}; the other members are healthy`,
+      next: 'once they answer, run etcd-deploy start again',
+    })
+  }
+  return withSession({ command: 'start', reachAlso: reachedAmid }, options, work)
+}
+
+/** The members to start, and those for which `up` must first install etcd again, because `start` writes no files. */
+export function startTargets(
+  names: readonly NodeName[],
+  on: ReadonlySet<NodeName> | undefined,
+  seen: ObservedState,
+): { targets: ReadonlySet<NodeName>; notInstalled: readonly NodeName[] } {
+  const asked = names.filter((name) => on?.has(name) !== false)
+  const notInstalled = asked.filter((name) => reached(seen, name)?.unit.loaded === false)
+  // Without etcd on any host, there is probably no cluster yet, which the run reports
+  if (on === undefined && notInstalled.length === asked.length) return { targets: new Set(asked), notInstalled: [] }
+  return { targets: new Set(asked.filter((name) => !notInstalled.includes(name))), notInstalled }
+}
+
+/** A member that the quorum needs starts as it is, even if it has missed the last `space --reclaim`. */
+export function failIfFull(cluster: Cluster, before: ObservedState, after: ObservedState): void {
+  const full = reachedHosts(after).flatMap(([name, on]) => {
+    const isFull = isAtQuota(on.etcd?.status?.dbSizeBytes ?? 0, quotaNow(cluster, on) ?? Infinity)
+    return isFull && wouldRaiseAlarm(cluster, name, before) ? [name] : []
+  })
+  if (full.length === 0) return
+  throw new DeployError({
+    host: full.join(', '),
+    message: 'the member runs, but its database is at the quota, so it stops the writes of the whole cluster',
+    tried: 'compare the size with the quota after the start',
+    next: 'etcd-deploy space --reclaim',
+  })
+}
+
+function failOnNewAlarm(before: ObservedState, after: ObservedState): void {
+  const [alarm] = activeAlarms(after)
+  if (alarm === undefined || activeAlarms(before).length > 0) return
+  throw new DeployError({
+    message: `the members run, but etcd has raised the alarm ${alarm.kind}, so the cluster rejects writes`,
+    tried: 'read the alarms after the start',
+    next:
+      alarm.kind === 'NOSPACE' ? 'etcd-deploy space --reclaim' : 'see the steps to clear it with: etcd-deploy status',
+  })
+}

@@ -1,0 +1,155 @@
+import { DeployError, exitCode, refusedError, type ExitCode } from '../../base/errors.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { refuse } from '../../engine/refuse.ts'
+import { converge } from '../../engine/run.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { observeAfterElection } from '../../observe/after-election.ts'
+import { identityProblems, targetProblems } from '../../observe/identity.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { arithmeticOfAll, arithmeticWithout, runs } from '../../steps/stop.ts'
+import { checkStopWhileCorrupt } from '../../preflight/quorum/restart.ts'
+import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '../../preflight/unlisted-members.ts'
+import { confirmedOr, notConfirmed } from '../../session/confirm.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { contextOf, withSession, type Session } from '../../session/session.ts'
+import { unreachable } from '../../session/connect.ts'
+import { checkDeletedData } from '../../preflight/data/deleted.ts'
+import { checkForeignTraces } from '../../observe/foreign-traces.ts'
+import { hostsProvider, otherOperation, unreachableHosts, type HostsProvider } from '../../session/hosts-provider.ts'
+import { vacantHostProblem, vacantHosts } from '../../observe/vacant-hosts.ts'
+
+export function stop(options: ChangeOptions): Promise<ExitCode> {
+  return withSession({ command: 'stop' }, options, async (session) => {
+    const { cluster, on, emit, connections } = session
+    const targets = on ?? new Set(cluster.nodes.map(({ name }) => name))
+    const seen = await observeAfterElection(session)
+    const unlisted = unlistedMembers(cluster, seen)
+    const whole = targets.size === cluster.nodes.length && unlisted.length === 0
+    if (options.allowDowntime !== true) {
+      if (whole) await confirmFullStop(session, seen)
+      else await confirmPartialStop(session, targets, { seen, unlisted })
+    }
+    const { default: playbook } = await import('../../../playbooks/stop.ts')
+    const provider = stopProvider(cluster, targets, await session.state.record.read())
+    await converge(playbook({ whole }).stages, provider, {
+      ...contextOf(session, options),
+      on: targets,
+      // `stop` restarts no members.
+      restarted: new Set(),
+    })
+    if (on === undefined) for (const member of unlisted) warnStillRunning(session, seen, member)
+    const absent = unreachable(connections).filter((name) => targets.has(name))
+    const stopped = [...targets].filter((name) => !absent.includes(name)).join(', ')
+    const until = 'stopped until etcd-deploy start, etcd-deploy up or the next boot'
+    emit({ type: 'note', message: `${stopped}: ${session.changed.size === 0 ? 'already stopped' : until}` })
+    if (absent.length === 0) return exitCode.done
+    throw new DeployError({
+      message: `could not reach ${absent.join(', ')}: members may still run there`,
+      next: 'once they answer, run etcd-deploy stop again',
+    })
+  })
+}
+
+/** Checks the quorum for all members together. Otherwise the first one would be stopped and the second one refused. */
+async function confirmPartialStop(
+  session: Session,
+  targets: ReadonlySet<string>,
+  { seen, unlisted }: { seen: ObservedState; unlisted: readonly UnlistedMember[] },
+): Promise<void> {
+  const { cluster, ask, on } = session
+  refuse(session, checkTargets(cluster, seen, targets), 'nothing was stopped')
+  const names = [...targets].join(', ')
+  const arithmetic = arithmeticWithout(cluster, seen, targets)
+  const incomplete = unlisted.length === 0 ? '' : `the inventory lacks ${unlisted.map(memberText).join(', ')}`
+  const additions = unlisted.flatMap((member) => unlistedAdvice(cluster, seen, member))
+  if (arithmetic !== undefined)
+    await confirmedOr(
+      ask,
+      { question: `${[incomplete, arithmetic].filter(Boolean).join('; ')}. Continue?`, flag: '--allow-downtime' },
+      refusedError({
+        code: 'quorum-at-risk',
+        message: `the cluster would lose its quorum without ${names}${incomplete && `: ${incomplete}`}`,
+        tried: 'count the remaining voters',
+        answered: arithmetic,
+        next: [...additions, 'stop fewer members at a time', 'or accept the downtime with --allow-downtime'],
+      }),
+    )
+  else if (on === undefined && unlisted.length > 0)
+    await confirmedOr(
+      ask,
+      { question: `${incomplete}: stop only ${names}?`, flag: '--yes' },
+      refusedError({
+        message: `stop would not stop the whole cluster: ${incomplete}`,
+        tried: "compare etcd's member list with the inventory",
+        next: [...additions, `or stop only ${names}: --yes`],
+      }),
+    )
+}
+
+/** Returns the reasons why the quorum of the remaining members cannot be computed. */
+function checkTargets(cluster: Cluster, seen: ObservedState, targets: ReadonlySet<string>): Problem[] {
+  const mistaken = targetProblems(cluster, seen, targets)
+  if (mistaken.length > 0 || arithmeticWithout(cluster, seen, targets) === undefined) return mistaken
+  // If the inventory confuses members, their health is unknown. With a correct inventory, the quorum may suffice.
+  return identityProblems(cluster, seen)
+}
+
+function warnStillRunning({ cluster, emit }: Session, seen: ObservedState, member: UnlistedMember): void {
+  emit({
+    type: 'warning',
+    message: `${memberText(member)} is a member but not in the inventory, so it was not stopped`,
+    next: unlistedAdvice(cluster, seen, member),
+  })
+}
+
+/** Asks before it stops the whole cluster, unless all members are already stopped. */
+async function confirmFullStop({ cluster, ask }: Session, seen: ObservedState): Promise<void> {
+  if (!reachedHosts(seen).some(([, on]) => runs(on))) return
+  const [corrupt] = checkStopWhileCorrupt(seen)
+  if (corrupt !== undefined) {
+    const { error } = corrupt
+    await confirmedOr(ask, { question: `${error.message}. Stop all members?`, flag: '--allow-downtime' }, error)
+    return
+  }
+  const question = `stop stops the whole cluster ${cluster.name} (${arithmeticOfAll(cluster, seen)}). Clients cannot read or write until etcd-deploy start. No data is deleted. Continue?`
+  if (await ask.confirm(question, '--yes')) return
+  throw notConfirmed()
+}
+
+/** Stops the members `targets`. This needs no certificates, binaries or free disk space. */
+export function stopProvider(
+  cluster: Cluster,
+  targets: ReadonlySet<NodeName>,
+  recorded: OperationRecord | undefined,
+): HostsProvider {
+  const hosts = hostsProvider(cluster, recorded)
+  const stopOthers = (name: NodeName): string => {
+    const others = cluster.nodes.map((node) => node.name).filter((other) => other !== name)
+    return `or stop only the others: etcd-deploy stop --on ${others.join(',')}`
+  }
+  return {
+    ...hosts,
+    check(seen) {
+      const reached = reachedHosts(seen)
+      const unreachable = unreachableHosts(cluster, seen)
+      const stopped = reached.filter(([host]) => targets.has(host))
+      const vacant = vacantHosts(cluster, seen).filter(({ node }) => targets.has(node.name))
+      return [
+        ...otherOperation(recorded, seen),
+        // Only warns of unreachable hosts, so that the other members can be stopped.
+        ...unreachable.map((problem) => (reached.length === 0 ? problem : { ...problem, warning: true as const })),
+        ...stopped.flatMap(([host, on]) => checkForeignTraces(cluster, host, on)),
+        // With a wrong address, SSH may reach the host of another member.
+        ...targetProblems(cluster, seen, targets),
+        ...vacant.map((host) => vacantHostProblem(cluster, host, stopOthers(host.node.name))),
+        ...checkDeletedData(cluster, seen, targets),
+      ]
+    },
+    /** Lets `--allow-downtime` override every refusal of the quorum check. */
+    guard(change, want, seen) {
+      const refusal = hosts.guard(change, want, seen)
+      return refusal && { ...refusal, allowedBy: '--allow-downtime' }
+    },
+  }
+}

@@ -1,0 +1,49 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { isClientRevoked } from '../../desired/revoked-clients.ts'
+import { tellV2Keys } from '../../observe/v2-keys.ts'
+import { leafPath } from '../../pki/files.ts'
+import { deliverIfAny } from '../clients/delivery/if-any.ts'
+import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
+import { namedInventory, type ChangeOptions } from '../../session/options.ts'
+import { runStages } from '../../session/run-stages.ts'
+import { withSession } from '../../session/session.ts'
+import { tellAlarms, tellEndpoints } from '../../session/print-cluster.ts'
+import type { Session } from '../../session/session.ts'
+
+export function up(options: ChangeOptions): Promise<ExitCode> {
+  return withSession({ command: 'up' }, options, async (session) => {
+    const { default: playbook } = await import('../../../playbooks/up.ts')
+    const gone = await forgetStopped(session)
+    const { seen } = await runStages(session, playbook.stages, options)
+    const { cluster, emit } = session
+    tellEndpoints(emit, cluster)
+    const command = `etcd-deploy endpoints --for etcdctl${namedInventory(options)}`
+    for (const message of await clientCertificates(session)) emit({ type: 'note', message })
+    emit({
+      type: 'note',
+      message: `to print the settings for etcdctl, kube-apiserver, kubeadm or k3s, run: ${command}`,
+    })
+    tellAlarms(session, seen)
+    tellV2Keys(session, seen)
+    await deliverIfAny(session, options, 'failures')
+    reportGone(session, gone)
+    return exitCode.done
+  })
+}
+
+/** Returns a note with the path of each client certificate in `tls.clients` that the user must copy. */
+async function clientCertificates({ cluster, state }: Session): Promise<string[]> {
+  const names = cluster.tls.mode === 'off' ? [] : Object.keys(cluster.tls.clients)
+  if (names.length === 0) return []
+  const store = await state.openPki()
+  if (store === undefined) return []
+  return names.flatMap((name) => {
+    if (isClientRevoked(store, { name, kind: 'client' }))
+      return [`client certificate ${name}: revoked; issue a new one with: etcd-deploy certs issue ${name}`]
+    if (cluster.deliveries?.some(({ client }) => client === name) === true) return []
+    const leaf = store.leaf(name, 'client')
+    return leaf === undefined
+      ? []
+      : [`client certificate ${name}: ${leafPath(store.folder, leaf)} (its key is in the same directory)`]
+  })
+}

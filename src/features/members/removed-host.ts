@@ -1,0 +1,27 @@
+import { refusalOn, type Problem } from '../../engine/problem.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { memberList, memberNameOn } from '../../observe/members.ts'
+import { checkHostIsOurs } from '../../preflight/data/foreign.ts'
+import type { ReachedHost, ObservedState } from '../../observe/state.ts'
+
+/** Refuses to clean up a host that now has another purpose, such as another member of this cluster. */
+export function removedHostProblems(
+  cluster: Cluster,
+  name: NodeName,
+  on: ReachedHost,
+  seen: ObservedState,
+  own: string,
+): Problem[] {
+  const traces = checkHostIsOurs(cluster, name, on)
+  if (traces.length > 0) return traces
+  const found = memberNameOn(cluster, on) ?? name
+  const id = on.etcd?.status?.memberId
+  if (id === own) return []
+  const isOther = id !== undefined && memberList(seen)?.some((member) => member.id === id) === true
+  if (found === name && !isOther) return []
+  return refusalOn(name, {
+    message: `the host now has another member of this cluster: ${found}`,
+    tried: 'read what its service runs with',
+    next: 'no action is needed: etcd-deploy leaves that member as it is',
+  })
+}

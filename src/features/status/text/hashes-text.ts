@@ -1,5 +1,0 @@
-import type { ClusterStatus } from '../model.ts'
-
-export function hashesText({ members }: NonNullable<ClusterStatus['integrity']>): string {
-  return members.map(({ name, hash, notSeen }) => `${name}: ${hash ?? notSeen}`).join('; ')
-}

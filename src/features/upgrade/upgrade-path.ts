@@ -1,0 +1,73 @@
+import type { OperationRecord } from '../../engine/operation.ts'
+import { needsDowngrade, needsFreshSnapshots } from '../../etcd/upgrade-rules.ts'
+import { compareVersions, sameSeries } from '../../etcd/versions.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
+import { pushedVersion } from '../../observe/pushed-version.ts'
+
+export interface UpgradePath {
+  /** The oldest release that a member runs; for a downgrade, the higher one. */
+  from: string
+  to: string
+  /** Raft index up to which the next minor version may be unable to read the log. */
+  past?: bigint
+  /** Set if the operation began as a downgrade to the previous minor version. The rollback of an unfinished upgrade is none. */
+  downgrade?: 'begun' | 'cancelled'
+}
+
+/** Returns the upgrade to the cluster's version, or undefined if every member runs it. */
+export function wayTo(cluster: Cluster, seen: ObservedState): UpgradePath | undefined {
+  const to = cluster.version
+  const releases = reachedHosts(seen).flatMap(([, on]) => releaseOf(cluster, on) ?? [])
+  const [from = to] = releases.toSorted(compareVersions)
+  if (releases.every((each) => each === to)) return undefined
+  const higher = releases.find((each) => needsDowngrade(each, to))
+  if (higher !== undefined) return { from: higher, to, downgrade: 'begun' }
+  return { from, to, ...(needsFreshSnapshots(from, to) ? { past: lastEntry(seen) } : {}) }
+}
+
+/**
+ * Changes the target of an unfinished upgrade to the cluster's version: another patch release, or back to the previous minor version.
+ * Returns undefined if etcd does not support this.
+ */
+export function turned(way: UpgradePath, cluster: Cluster, seen: ObservedState): UpgradePath | undefined {
+  const to = cluster.version
+  if (!sameSeries(to, way.to) && !(sameSeries(to, way.from) && mayGoBack(way, seen))) return undefined
+  if (way.downgrade !== undefined) {
+    // The higher release has run on these logs, so the way back needs no snapshots of them.
+    const from = sameSeries(to, way.to) ? way.from : way.to
+    return { from, to, downgrade: needsDowngrade(from, to) ? 'begun' : 'cancelled' }
+  }
+  // For the same minor version, the index from the beginning is still right. Otherwise it is read again.
+  const { past } = sameSeries(to, way.to) ? way : (wayTo(cluster, seen) ?? {})
+  return { from: to === way.from ? way.to : way.from, to, ...(past === undefined ? {} : { past }) }
+}
+
+/** The data keeps the format of the previous minor version while a member runs it. A member that does not answer does not count. */
+function mayGoBack({ from }: UpgradePath, seen: ObservedState): boolean {
+  return reachedHosts(seen).some(([, { etcd }]) => etcd?.status !== undefined && sameSeries(etcd.status.version, from))
+}
+
+export function wayRecorded({ args: { from, to, past, downgrade } }: Pick<OperationRecord, 'args'>): UpgradePath {
+  return {
+    from: String(from),
+    to: String(to),
+    ...(typeof past === 'string' ? { past: BigInt(past) } : {}),
+    ...((downgrade === 'begun' || downgrade === 'cancelled') && { downgrade }),
+  }
+}
+
+/** Converts an upgrade to the arguments of its operation record. */
+export function wayArguments({ past, ...way }: UpgradePath): OperationRecord['args'] {
+  return { ...way, ...(past === undefined ? {} : { past: String(past) }) }
+}
+
+function lastEntry(seen: ObservedState): bigint {
+  const indexes = reachedHosts(seen).map(([, on]) => on.etcd?.status?.raftIndex ?? 0n)
+  return indexes.reduce((highest, each) => (each > highest ? each : highest), 0n)
+}
+
+/** Returns the release that a member runs, or else the installed one. */
+export function releaseOf(cluster: Cluster, on: ReachedHost): string | undefined {
+  return on.etcd?.status?.version ?? on.upgrade?.installed ?? pushedVersion(cluster, on)
+}

@@ -1,0 +1,106 @@
+import type { OperationRecord } from '../engine/operation.ts'
+import type { Problem } from '../engine/problem.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
+import type { NodeName } from '../inventory/model.ts'
+import type { Move } from '../inventory/move.ts'
+import { formsNewCluster, operationNames } from '../engine/operation-names.ts'
+import { reachedHosts, type ObservedState } from '../observe/state.ts'
+import type { StoredState } from '../state/state.ts'
+
+/** The refusal because of an operation record. The run that has written it may still be running. */
+export class OperationUnfinished extends DeployError {}
+
+/** The unfinished operation that the hosts or the controller have recorded. */
+export function unfinishedOperation(
+  seen: ObservedState,
+  local: OperationRecord | undefined,
+): OperationRecord | undefined {
+  const onHosts = reachedHosts(seen).find(([, on]) => on.operation !== undefined)?.[1].operation
+  return hasEndedElsewhere(seen, local) ? undefined : (local ?? onHosts)
+}
+
+/** Whether another controller has finished the operation. Resuming it here would restore an outdated state. */
+export function hasEndedElsewhere({ hosts }: ObservedState, local: OperationRecord | undefined): boolean {
+  const all = [...hosts.values()]
+  return (
+    local?.onHosts === true && all.length > 0 && all.every((on) => on.kind === 'reached' && on.operation === undefined)
+  )
+}
+
+/** The same, but reads the controller's record first. */
+export async function recordedOperation(state: StoredState, seen: ObservedState): Promise<OperationRecord | undefined> {
+  const local = await state.record.read()
+  if (hasEndedElsewhere(seen, local)) await state.record.remove()
+  return unfinishedOperation(seen, local)
+}
+
+/**
+ * While an operation is unfinished, no other command may change the cluster: their changes would be mixed or undone. `own`: the operations
+ * that this run may resume.
+ */
+export function checkUnfinished(
+  unfinished: OperationRecord | undefined,
+  own: string | readonly string[] | undefined,
+  seen?: ObservedState,
+): Problem[] {
+  if (unfinished === undefined || [own].flat().includes(unfinished.name)) return []
+  const since = unfinished.since === '' ? '' : ` at ${unfinished.since.replace(/\.\d+Z$/, 'Z')}`
+  const by = unfinished.controller === '' ? '' : ` by ${unfinished.controller}`
+  const error = new OperationUnfinished({
+    exitCode: exitCode.refused,
+    code: 'operation-unfinished',
+    message: `the operation ${unfinished.name} is unfinished`,
+    tried: 'look for operation records beside the inventory and on the hosts',
+    answered: `started${since}${by}`,
+    next: unfinished.finish === '' ? 'its record is unreadable' : waysOut(unfinished, awayIn(seen)),
+  })
+  return [{ error }]
+}
+
+/**
+ * What remains of an unfinished operation after the permanent loss of one member's host. The operation is paused while that member is
+ * removed. `nothing`: the operation was only about that member. `in the way`: it adds or removes another member, and must be finished
+ * first.
+ */
+export function withoutMember(operation: OperationRecord, name: NodeName): OperationRecord | 'nothing' | 'in the way' {
+  const { node, moves } = operation.args
+  if (formsNewCluster(operation.name)) return 'in the way'
+  if (node === name) return 'nothing'
+  if (typeof node === 'string' || operation.finish === '') return 'in the way'
+  if (!Array.isArray(moves)) return operation
+  const left = (moves as Move[]).filter((move) => move.node !== name)
+  return left.length === 0 ? 'nothing' : { ...operation, args: { ...operation.args, moves: left } }
+}
+
+/** The commands that end an unfinished operation: finish it, roll it back, or remove the member of a lost host. */
+export function waysOut({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {
+  const forward = `finish it: ${finish}`
+  const gone = formsNewCluster(name) ? away.map((host) => `if the host of ${host} is dead, add it to --gone`) : []
+  if (name === operationNames.snapshotRestore) return [forward, ...gone, 'or end the cluster: etcd-deploy down']
+  const back = abortLine({ name, finish })
+  const lost =
+    name === operationNames.memberRemove || formsNewCluster(name)
+      ? []
+      : away.filter((host) => typeof node !== 'string' || host === node)
+  return [
+    forward,
+    ...gone,
+    ...(back === undefined ? [] : [`or ${waysBack[name] ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
+    ...lost.map((host) => `or, if the host of ${host} is permanently lost: etcd-deploy member remove ${host}`),
+  ]
+}
+
+const waysBack: Partial<Record<string, string>> = {
+  [operationNames.rotateCa]: 'roll it back',
+  [operationNames.execRolling]: 'skip the remaining hosts, and start the stopped member',
+}
+
+function awayIn(seen: ObservedState | undefined): NodeName[] {
+  return [...(seen?.hosts ?? [])].flatMap(([name, on]) => (on.kind === 'unreachable' ? [name] : []))
+}
+
+/** The command that cancels an unfinished operation. Returns undefined if there is none, or if the operation is already being cancelled. */
+export function abortLine({ name, finish }: Pick<OperationRecord, 'name' | 'finish'>): string | undefined {
+  if (name === operationNames.snapshotRestore || finish === '' || finish.includes(' --abort')) return undefined
+  return `${finish.replace(' --continue', '')} --abort`
+}

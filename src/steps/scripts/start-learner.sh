@@ -1,3 +1,0 @@
-# Starts a learner. It rejects linearizable reads, so a serializable one must do. The deadline is extended while the learner receives data.
-consistency=--consistency=s receives=yes
-. ./start-member.sh
