@@ -23,3 +23,7 @@ export { startBeforeRestart } from '../steps/start.ts'
 export { removeBackupTimer } from '../features/backups/job/steps.ts'
 export { stopAll, stopInTurn } from '../steps/stop.ts'
 export { removeFiles, archiveData, disableMember } from '../features/cluster/down/steps.ts'
+
+// With these files, the published `ReachedHost` has the fields of their probes.
+export type { RecoverySeen } from '../features/addresses/probe.ts'
+export type { UpgradeSeen } from '../features/upgrade/probe.ts'

@@ -14,22 +14,30 @@ import { refuseUnwritable } from '../pki/writable.ts'
 import { allowedRequest, refuseForbidden } from './ca-limits.ts'
 import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from './issue-times.ts'
 import { adminName, leafRequests, unsettledAddresses, type NamedRequest } from './certificate-requests.ts'
-import { caTargetOf, moveCa, type CaRotation, type CaTarget } from '../features/certificates/rotate/ca-stages.ts'
 import { listedRevocations } from './listed-revocations.ts'
 import { asksFor, type Renewal } from './renewal.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from './revoked-clients.ts'
 import type { Formation, Remembered } from './formation.ts'
 import type { StoredState } from '../state/state.ts'
+import type { StageTarget } from './state.ts'
 
 export interface PkiOptions {
   cluster: Cluster
   emit: Emit
   state: StoredState
   renewal?: Renewal
-  rotation?: CaRotation
+  caChange?: CaChange
   /** Replaces revoked certificates of members, with which they could not connect to the others after a restart. */
   replacesRevoked?: boolean
+}
+
+/** Changes the CAs in `pki/`, stage by stage. */
+export interface CaChange {
+  /** Returns the target at which `pki/` is now. */
+  targetOf(store: PkiStore): StageTarget
+  /** Stores the target of a stage in `pki/`, before the stage changes any host. */
+  moveTo(store: PkiStore, target: StageTarget | undefined, emit: Emit): Promise<void>
 }
 
 /** The certificates of one cluster in `pki/`: finds out which ones are missing or outdated, and issues them. */
@@ -59,18 +67,6 @@ export class ClusterPki {
     this.#before ??= new Set(store?.issued.map(({ serial }) => serial))
     this.#listBefore ??= store?.crlNextUpdate.getTime()
     return store
-  }
-
-  caTarget(store: PkiStore | undefined): CaTarget | undefined {
-    const { rotation } = this.#options
-    return rotation === undefined || store === undefined ? undefined : caTargetOf(store, rotation.from)
-  }
-
-  /** Stores the target of a stage in `pki/` before the stage changes any host. */
-  async moveTo(store: PkiStore, target: CaTarget): Promise<void> {
-    const { rotation } = this.#options
-    if (rotation === undefined || caTargetOf(store, rotation.from) === target) return
-    await this.#task(taskNames[target], () => moveCa(store, rotation, target))
   }
 
   /** Returns the certificates that are missing, have expired or differ from what the inventory or the current stage requires. */
@@ -157,9 +153,9 @@ export class ClusterPki {
 
   /** Members that are down must not wait for a passphrase or a CA key that only the certificates of clients need. */
   async #postponesClients(store: PkiStore, due: readonly NamedRequest[]): Promise<boolean> {
-    const { renewal, rotation, emit } = this.#options
+    const { renewal, caChange, emit } = this.#options
     const areClients = due.every(({ kind, name }) => kind === 'client' && name !== adminName)
-    if (this.#isRepair !== true || !areClients || renewal !== undefined || rotation !== undefined) return false
+    if (this.#isRepair !== true || !areClients || renewal !== undefined || caChange !== undefined) return false
     try {
       refuseUnwritable(store.folder, 'certificates')
       await store.proveKey()
@@ -207,11 +203,4 @@ function issuing({ length }: readonly NamedRequest[]): string {
 /** Returns the validity of the certificate that expires first. */
 function shortest(due: readonly NamedRequest[]): number {
   return Math.min(...due.map(({ days }) => days))
-}
-
-const taskNames: Record<CaTarget, string> = {
-  'trust the old': 'go back to the old CA',
-  'trust both': 'prepare trust in both CAs',
-  'issue from the new': 'use the new CA for new certificates',
-  'trust the new': 'end trust in the old CA',
 }

@@ -1,19 +1,16 @@
 import type { Change, Stage, Step } from '../engine/playbook.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
-import type { CaTarget } from '../features/certificates/rotate/ca-stages.ts'
 import type { FileWant } from './file.ts'
 import type { ObservedState, ReachedHost } from '../observe/state.ts'
 import type { SnapshotStatus } from '../etcd/snapshot-status.ts'
 import type { Formation } from './formation.ts'
-import type { AddressTarget } from '../features/addresses/stages.ts'
-import type { TlsTarget } from '../features/certificates/tls-enable/tls-stages.ts'
 
 /** The desired state of all hosts, computed from the inventory, `pki/` and the formation of the cluster. */
 export interface DesiredState {
   cluster: Cluster
   formation: Formation
   /** The stage of a CA rotation, according to `pki/`. */
-  ca?: CaTarget | undefined
+  ca?: StageTarget | undefined
   /** Restart all members that do not serve at the same time: with an expired CA, none can start alone. */
   restartTogether?: boolean
   /** @deprecated Use `restartTogether`. Playbooks for the first release read this name. */
@@ -71,8 +68,8 @@ export function startFiles(member: DesiredMember, on: ReachedHost): FileWant[] {
   return [on.formed === undefined ? member.env : member.envOnceFormed, member.unit]
 }
 
-/** Selects what the provider prepares on the controller for a stage. */
-export type StageTarget = CaTarget | TlsTarget | AddressTarget
+/** The goal of a stage, in the words of its playbook. The `ClusterChange` of the run knows what it means. */
+export type StageTarget = string
 
 /** The engine's types for an etcd cluster. */
 export type EtcdChange = Change<ObservedState>

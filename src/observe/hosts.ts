@@ -1,14 +1,14 @@
 import type { Emit } from '../engine/events.ts'
 import { observe } from '../engine/observe.ts'
-import type { Probe } from '../engine/playbook.ts'
 import type { Connection } from '../host/host.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, HostCluster } from '../inventory/model.ts'
+import type { Cluster } from '../inventory/model.ts'
 import { commandTimeout } from '../inventory/timeouts.ts'
 import { etcdProbe, hostProbe } from './probe/host.ts'
 import { asFound } from './found/as-found.ts'
 import { readHost } from './parse/host.ts'
 import type { ObservedState } from './state.ts'
+import type { ProbeOf } from './probe/parsed.ts'
 
 export interface SeeContext {
   cluster: Cluster
@@ -17,24 +17,24 @@ export interface SeeContext {
   signal: AbortSignal
 }
 
-/** Creates the probe of one host. */
-export type ProbeOf = (cluster: HostCluster) => Probe
-
 /** Reads all hosts and members, each host with one command. A host that hangs delays the result by seconds only. */
 export async function seeHosts(
   { cluster, ...context }: SeeContext,
   more: readonly ProbeOf[] = [],
 ): Promise<ObservedState> {
+  const moreOf = (host: string) => more.map((of) => of(clusterOn(cluster, host)))
   const probes = (host: string) => {
     const node = cluster.nodes.find(({ name }) => name === host)
     if (node === undefined) return []
-    return [hostProbe(cluster, node), etcdProbe(cluster, node), ...more.map((of) => of(clusterOn(cluster, node)))]
+    return [hostProbe(cluster, node), etcdProbe(cluster, node), ...moreOf(host)]
   }
   const timeoutMs = (host: string): number => Math.min(longestMs, commandTimeout(cluster)(host))
   const names = [...context.connections.keys()].filter((name) => cluster.nodes.some((node) => node.name === name))
   const readings = await observe({ ...context, probes, timeoutMs, concurrency: cluster.concurrency }, names)
   return {
-    hosts: new Map([...readings].map(([name, reading]) => [name, asFound(cluster, name, readHost(cluster, reading))])),
+    hosts: new Map(
+      [...readings].map(([name, reading]) => [name, asFound(cluster, name, readHost(cluster, reading, moreOf(name)))]),
+    ),
   }
 }
 

@@ -3,8 +3,6 @@ import type { FoundMember } from '../etcd/found-member.ts'
 import type { LogIds } from '../etcd/log-ids.ts'
 import type { Architecture, NodeName } from '../inventory/model.ts'
 import type { OperationRecord } from '../engine/operation.ts'
-import type { RecoverySeen } from '../features/addresses/probe.ts'
-import type { UpgradeSeen } from '../features/upgrade/probe.ts'
 
 /** The observed state: one record for each host, and the cluster as the reachable members report it. */
 export interface ObservedState {
@@ -73,8 +71,6 @@ export interface ReachedHost {
   storedBytes?: number | undefined
   /** The first top-level keys of the v2 API. `isServed`: the member has listed them; otherwise they were found in its files. */
   v2?: { keys: readonly string[]; isServed: boolean } | undefined
-  recovery?: RecoverySeen | undefined
-  upgrade?: UpgradeSeen | undefined
   /** The answers to the probes of a playbook's steps, by the names of the probes. */
   answers?: ReadonlyMap<string, Answer>
   /** Whether this host reaches the peer ports of the others. Empty if not checked. */

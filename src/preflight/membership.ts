@@ -60,8 +60,8 @@ function movedBySettings(cluster: Cluster, seen: ObservedState): Problem[] {
 interface Coming {
   joins?: NodeName | undefined
   leaves?: RemovedMember | undefined
-  /** This run changes the version of etcd, so members may have either version. */
-  upgrades?: boolean | undefined
+  /** Members may run other releases than the inventory names. */
+  mixesReleases?: boolean | undefined
 }
 
 /** How a member in etcd's list differs from its node, even if it is not fully added yet. */
@@ -73,8 +73,8 @@ export function nodeProblems(cluster: Cluster, node: Node, seen: ObservedState):
   return [...versions, ...(member === undefined ? [] : differs(cluster, node, member, seen))]
 }
 
-export function versionProblems(cluster: Cluster, seen: ObservedState, { upgrades }: Coming = {}): Problem[] {
-  if (upgrades === true) return []
+export function versionProblems(cluster: Cluster, seen: ObservedState, { mixesReleases }: Coming = {}): Problem[] {
+  if (mixesReleases === true) return []
   return reachedHosts(seen).flatMap(([host, on]) => {
     // Without data, no member has run on the host, so an interrupted bootstrap may resume with another version.
     const pushed = hasMemberData(clusterOn(cluster, host), on) ? pushedVersion(cluster, on) : undefined

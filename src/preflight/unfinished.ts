@@ -2,10 +2,9 @@ import type { OperationRecord } from '../engine/operation.ts'
 import type { Problem } from '../engine/problem.ts'
 import { DeployError, exitCode } from '../base/errors.ts'
 import type { NodeName } from '../inventory/model.ts'
-import type { Move } from '../inventory/move.ts'
-import { formsNewCluster, operationNames } from '../engine/operation-names.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 import type { StoredState } from '../state/state.ts'
+import { traitsOf } from '../engine/operation-traits.ts'
 
 /** The refusal because of an operation record. The run that has written it may still be running. */
 export class OperationUnfinished extends DeployError {}
@@ -57,42 +56,20 @@ export function checkUnfinished(
   return [{ error }]
 }
 
-/**
- * What remains of an unfinished operation after the permanent loss of one member's host. The operation is paused while that member is
- * removed. `nothing`: the operation was only about that member. `in the way`: it adds or removes another member, and must be finished
- * first.
- */
-export function withoutMember(operation: OperationRecord, name: NodeName): OperationRecord | 'nothing' | 'in the way' {
-  const { node, moves } = operation.args
-  if (formsNewCluster(operation.name)) return 'in the way'
-  if (node === name) return 'nothing'
-  if (typeof node === 'string' || operation.finish === '') return 'in the way'
-  if (!Array.isArray(moves)) return operation
-  const left = (moves as Move[]).filter((move) => move.node !== name)
-  return left.length === 0 ? 'nothing' : { ...operation, args: { ...operation.args, moves: left } }
-}
-
 /** The commands that end an unfinished operation: finish it, roll it back, or remove the member of a lost host. */
 export function waysOut({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {
   const forward = `finish it: ${finish}`
-  const gone = formsNewCluster(name) ? away.map((host) => `if the host of ${host} is dead, add it to --gone`) : []
-  if (name === operationNames.snapshotRestore) return [forward, ...gone, 'or end the cluster: etcd-deploy down']
+  const { formsNewCluster = false, skipsLostHosts = false, abortDoes, insteadOfAbort } = traitsOf({ name })
+  const gone = formsNewCluster ? away.map((host) => `if the host of ${host} is dead, add it to --gone`) : []
+  if (insteadOfAbort !== undefined) return [forward, ...gone, `or ${insteadOfAbort}`]
   const back = abortLine({ name, finish })
-  const lost =
-    name === operationNames.memberRemove || formsNewCluster(name)
-      ? []
-      : away.filter((host) => typeof node !== 'string' || host === node)
+  const lost = skipsLostHosts || formsNewCluster ? [] : away.filter((host) => typeof node !== 'string' || host === node)
   return [
     forward,
     ...gone,
-    ...(back === undefined ? [] : [`or ${waysBack[name] ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
+    ...(back === undefined ? [] : [`or ${abortDoes ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
     ...lost.map((host) => `or, if the host of ${host} is permanently lost: etcd-deploy member remove ${host}`),
   ]
-}
-
-const waysBack: Partial<Record<string, string>> = {
-  [operationNames.rotateCa]: 'roll it back',
-  [operationNames.execRolling]: 'skip the remaining hosts, and start the stopped member',
 }
 
 function awayIn(seen: ObservedState | undefined): NodeName[] {
@@ -101,6 +78,6 @@ function awayIn(seen: ObservedState | undefined): NodeName[] {
 
 /** The command that cancels an unfinished operation. Returns undefined if there is none, or if the operation is already being cancelled. */
 export function abortLine({ name, finish }: Pick<OperationRecord, 'name' | 'finish'>): string | undefined {
-  if (name === operationNames.snapshotRestore || finish === '' || finish.includes(' --abort')) return undefined
+  if (traitsOf({ name }).insteadOfAbort !== undefined || finish === '' || finish.includes(' --abort')) return undefined
   return `${finish.replace(' --continue', '')} --abort`
 }

@@ -1,11 +1,14 @@
-import type { CaRotation } from '../features/certificates/rotate/ca-stages.ts'
 import type { Renewal } from '../desired/renewal.ts'
-import type { RemovedMember, SnapshotWanted } from '../desired/state.ts'
+import type { RemovedMember, SnapshotWanted, StageTarget } from '../desired/state.ts'
 import type { Emit } from '../engine/events.ts'
 import type { OperationRecord } from '../engine/operation.ts'
 import type { Cluster, NodeName, RevealSecret } from '../inventory/model.ts'
-import type { Move } from '../inventory/move.ts'
 import type { FeatureFiles } from '../etcd/feature-files.ts'
+import type { CaChange } from '../desired/cluster-pki.ts'
+import type { BroughtBinaries } from '../desired/fetch-binaries.ts'
+import type { Problem } from '../engine/problem.ts'
+import type { ProbeOf } from '../observe/probe/parsed.ts'
+import type { HostSeen, ObservedState } from '../observe/state.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {
@@ -15,28 +18,38 @@ export interface ClusterChange {
   isCertain?: true
   /** Only warns about hosts that cannot be reached, and changes the others. */
   withoutUnreachable?: true
-  /** Renews certificates before they are due. */
-  renewal?: Renewal
-  rotation?: CaRotation
-  /** Enables TLS. Clients can use http and https until a stage has another target. */
-  enablesTls?: true
-  moves?: readonly Move[]
-  /** The addresses of so many members are gone that the cluster has lost its quorum. */
-  recovers?: true
-  /** Adds this member, which is not in etcd's member list yet. */
-  joins?: NodeName
-  /** Removes this member permanently. Problems of its host are ignored. */
-  leaves?: RemovedMember
-  /** Changes the release of etcd, one member at a time. */
-  upgrades?: true
-  /** Converts members that another tool has set up. No other command may change such members. */
-  adopts?: true
-  /** Bootstraps the cluster with this data. */
-  restores?: SnapshotWanted
   /** The inputs that the steps use, so that no other one can stop the run. By default all, and none if the run writes no files. */
   uses?: { binaries: boolean; secretsOf: readonly FeatureFiles[] }
   /** Names of the unfinished operations that this run resumes or suspends; any other one refuses the run. */
   operation?: string | readonly string[]
+  /** Members may run other releases than the inventory names. */
+  mixesReleases?: true
+
+  /** Returns the cluster that the probes and checks of the whole run use, if it is not that of the inventory. */
+  clusterDuring?(cluster: Cluster): Cluster
+  /** Returns the cluster for which a stage writes files. Without a target, it is that of the first stage. */
+  clusterAt?(cluster: Cluster, target: StageTarget | undefined): Cluster
+  /** Read each host, besides the usual probes. */
+  probes?: readonly ProbeOf[]
+  /** Corrects what the probes have read of a host. */
+  correct?(cluster: Cluster, name: NodeName, on: HostSeen): HostSeen
+  /** Further reasons to refuse, with the cluster of the inventory and all hosts. Runs again before every change. */
+  check?(run: Pick<ProviderOptions, 'cluster' | 'may'>, seen: ObservedState): Problem[]
+  /** Whether all members that do not serve restart at the same time, because none can start alone. */
+  restartsTogether?(target: StageTarget | undefined): boolean
+  /** Replaces the usual way to get the binaries. */
+  getBinaries?(run: ProviderOptions, seen: ObservedState): Promise<BroughtBinaries | 'not-at-hand'>
+
+  /** Renews certificates before they are due. */
+  renewal?: Renewal
+  /** Replaces the CA. */
+  caChange?: CaChange
+  /** Adds this member, which is not in etcd's member list yet. */
+  joins?: NodeName
+  /** Removes this member permanently. Problems of its host are ignored. */
+  leaves?: RemovedMember
+  /** Bootstraps the cluster with this data. */
+  restores?: SnapshotWanted
 }
 
 /** A change of one cluster, and what the provider needs to prepare it. */

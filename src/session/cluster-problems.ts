@@ -8,7 +8,6 @@ import { checkCopiedData } from '../preflight/data/copied.ts'
 import { endedProblems, returnedNodes } from '../preflight/ended-members.ts'
 import { preflight } from '../preflight/hosts.ts'
 import { leftOutMembers } from '../preflight/left-out-members.ts'
-import { leavingProblems } from '../features/members/removal-checks.ts'
 import { missingUnits } from '../preflight/missing-unit.ts'
 import { checkUnfinished, unfinishedOperation } from '../preflight/unfinished.ts'
 import { leftProblems } from '../preflight/pending-cleanup.ts'
@@ -32,7 +31,7 @@ export function clusterProblems(
   { cluster, store, isFormed, left }: PkiFacts & { cluster: Cluster },
   all: ObservedState,
 ): Problem[] {
-  const { recorded, operation, joins, leaves, may, on } = change
+  const { recorded, operation, joins, may, on } = change
   const seen = withoutRemoved(cluster, change, all)
   // `recover` has ended the operation that a returned host may still have recorded.
   const returned = returnedNodes(cluster, seen, store)
@@ -49,7 +48,7 @@ export function clusterProblems(
         keepsFiles: may === 'restart',
       }),
     ),
-    ...(leaves === undefined || may === 'restart' ? [] : leavingProblems(change.cluster, leaves, all)),
+    ...(change.check?.(change, all) ?? []),
     ...(may === 'form' ? leftProblems(cluster, left, seen) : []),
     ...(may === 'form' ? endedProblems(cluster, store, seen) : []),
     ...(may === 'form' ? leftOutMembers(cluster, store, seen) : []),

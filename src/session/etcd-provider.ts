@@ -2,41 +2,34 @@ import { randomBytes } from 'node:crypto'
 
 import type { HostReading, Probe, Preparation, Provider } from '../engine/playbook.ts'
 import type { Problem } from '../engine/problem.ts'
-import { isAddressTarget, moving } from '../features/addresses/stages.ts'
 import { guard } from '../preflight/quorum/restart.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
-import type { Cluster, NodeName } from '../inventory/model.ts'
+import type { Cluster, NodeName, Node } from '../inventory/model.ts'
 import { withoutNode } from '../inventory/without-node.ts'
 import type { Secret } from '../base/secret.ts'
 import type { Left } from '../pki/state.ts'
 import type { PkiStore } from '../pki/store.ts'
-import { isCaTarget } from '../features/certificates/rotate/ca-stages.ts'
 import { ClusterPki } from '../desired/cluster-pki.ts'
 import { bringBinaries, type BroughtBinaries } from '../desired/fetch-binaries.ts'
 import { etcdProbe, hostProbe, peersProbe } from '../observe/probe/host.ts'
-import { recoveryProbe } from '../features/addresses/probe.ts'
-import { asFound, withoutReturned } from '../observe/found/as-found.ts'
+import { asFound } from '../observe/found/as-found.ts'
 import { readHost } from '../observe/parse/host.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
-import { binariesForRestore } from '../features/backups/restore/binaries.ts'
 import type { Session } from './session.ts'
 import { clusterProblems, isNarrowedUp, withoutRemoved } from './cluster-problems.ts'
 import { fittingFormation } from './fitting-formation.ts'
 import type { StageTarget, DesiredState, EtcdChange } from '../desired/state.ts'
-import { isTlsTarget, withTlsStage } from '../features/certificates/tls-enable/tls-stages.ts'
 import { membersWanted } from '../desired/build-members.ts'
-import { upgradeProbe } from '../features/upgrade/probe.ts'
 import { expiredCaProblems, validityProblems } from '../preflight/certificate-validity.ts'
 import type { StoredState } from '../state/state.ts'
 import { readSecrets } from './step-inputs.ts'
+import type { ParsedProbe } from '../observe/probe/parsed.ts'
 
 /** Provides one etcd cluster to the engine: its probes, its desired state and its checks. */
 export class EtcdProvider implements Provider<DesiredState, ObservedState, StageTarget> {
   readonly #options: ProviderOptions
   readonly #cluster: Cluster
-  /** The cluster with the old addresses of members that move. */
-  readonly #unmoved: Cluster
   /** The cluster token, if this run bootstraps a cluster. */
   readonly #freshToken = randomBytes(16).toString('hex')
   readonly #pki: ClusterPki
@@ -52,9 +45,9 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
 
   constructor(options: ProviderOptions, state: StoredState) {
     this.#options = options
-    const { cluster, moves, leaves } = options
-    this.#unmoved = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
-    this.#cluster = moves === undefined ? this.#unmoved : moving(this.#unmoved, moves)
+    const { cluster, leaves, clusterDuring } = options
+    const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
+    this.#cluster = clusterDuring?.(remaining) ?? remaining
     const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
     this.#pki = new ClusterPki({ ...options, state, cluster: this.#cluster, replacesRevoked })
   }
@@ -69,23 +62,32 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   }
 
   probes = (host: string, when: 'before changes' | 'during changes' = 'before changes'): Probe[] => {
-    const { leaves } = this.#options
-    const node = leaves?.name === host ? leaves.node : this.#cluster.nodes.find(({ name }) => name === host)
+    const node = this.#nodeOf(host)
     if (node === undefined) return []
     const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
-    if (this.#options.recovers === true) probes.push(recoveryProbe(clusterOn(this.#cluster, node)))
-    if (this.#options.upgrades === true) probes.push(upgradeProbe(clusterOn(this.#cluster, node)))
+    probes.push(...this.#moreProbes(host))
     // Before a bootstrap, the peer ports must be reachable. Existing members wait for each other.
     const asksPeers = when === 'before changes' && !this.#hasSeenCluster
     return asksPeers ? [...probes, peersProbe(this.#cluster, node)] : probes
+  }
+
+  #nodeOf(host: string): Node | undefined {
+    const { leaves } = this.#options
+    return leaves?.name === host ? leaves.node : this.#cluster.nodes.find(({ name }) => name === host)
+  }
+
+  #moreProbes(host: string): ParsedProbe[] {
+    const { probes = [] } = this.#options
+    const node = this.#nodeOf(host)
+    return node === undefined ? [] : probes.map((of) => of(clusterOn(this.#cluster, node)))
   }
 
   see = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
     const seen = {
       hosts: new Map(
         [...readings].map(([name, reading]) => {
-          const on = asFound(this.#cluster, name, readHost(this.#cluster, reading))
-          return [name, this.#options.adopts === true ? withoutReturned(this.#cluster, name, on) : on]
+          const on = asFound(this.#cluster, name, readHost(this.#cluster, reading, this.#moreProbes(name)))
+          return [name, this.#options.correct?.(this.#cluster, name, on) ?? on]
         }),
       ),
     }
@@ -103,8 +105,8 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   checkWanted = (_: DesiredState, all: ObservedState): Problem[] => {
     const seen = withoutRemoved(this.#cluster, this.#options, all)
     return [
-      // A rotation replaces an expired CA.
-      ...(this.#options.rotation === undefined ? expiredCaProblems(this.#cluster, this.#ready, new Date()) : []),
+      // An expired CA is no obstacle to its replacement.
+      ...(this.#options.caChange === undefined ? expiredCaProblems(this.#cluster, this.#ready, new Date()) : []),
       ...validityProblems(this.#cluster, seen, this.#ready, this.#restarted()),
     ]
   }
@@ -122,12 +124,12 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     all: ObservedState,
     { purpose, target }: Preparation<StageTarget>,
   ): Promise<DesiredState | undefined> => {
-    const { on, joins, restores, leaves, rotation } = this.#options
+    const { on, joins, restores, leaves, caChange, emit } = this.#options
     const seen = withoutRemoved(this.#cluster, this.#options, all)
-    const cluster = this.#clusterAt(target)
+    const cluster = this.#options.clusterAt?.(this.#cluster, target) ?? this.#cluster
     const store = await this.#pki.open()
     const formation = await fittingFormation(this.#options, { cluster, store, freshToken: this.#freshToken }, seen)
-    if (store !== undefined && isCaTarget(target) && purpose === 'apply') await this.#pki.moveTo(store, target)
+    if (store !== undefined && purpose === 'apply') await caChange?.moveTo(store, target, emit)
     const due = store === undefined ? [] : this.#pki.due(store, seen, cluster)
     const unremembered = this.#pki.unremembered(store, seen, formation)
     const listIsDue = store !== undefined && this.#pki.listIsDue(store)
@@ -139,11 +141,11 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     const ready = mayWrite ? await this.#pki.write(store, seen, formation, cluster) : store
     this.#ready = ready
     if (binaries === 'not-at-hand' && purpose === 'glance') return undefined
-    const restartTogether = rotation?.restartTogether === true || target === 'find each other'
+    const restartTogether = this.#options.restartsTogether?.(target) ?? false
     return {
       cluster,
       formation,
-      ca: this.#pki.caTarget(ready),
+      ca: ready && caChange?.targetOf(ready),
       on,
       joins,
       restores,
@@ -173,13 +175,6 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return this.#pki.toBeMade(await this.#pki.open(), seen)
   }
 
-  #clusterAt(target: StageTarget | undefined): Cluster {
-    const { moves, enablesTls } = this.#options
-    if (moves !== undefined) return moving(this.#unmoved, moves, isAddressTarget(target) ? target : undefined)
-    if (enablesTls !== true) return this.#cluster
-    return withTlsStage(this.#cluster, isTlsTarget(target) ? target : 'both for clients')
-  }
-
   #usesBinaries(): boolean {
     return this.#options.uses?.binaries ?? this.#options.may !== 'restart'
   }
@@ -194,10 +189,8 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   async #getBinaries(seen: ObservedState, download: boolean): Promise<BroughtBinaries | 'not-at-hand'> {
     if (this.#binaries !== undefined) return this.#binaries
     const architectures = new Set(reachedHosts(seen).flatMap(([, on]) => on.architecture ?? []))
-    const binaries =
-      this.#options.restores === undefined
-        ? await bringBinaries({ ...this.#options, architectures, download })
-        : await binariesForRestore(this.#options, seen)
+    const binaries = await (this.#options.getBinaries?.(this.#options, seen) ??
+      bringBinaries({ ...this.#options, architectures, download }))
     if (binaries !== 'not-at-hand') this.#binaries = Promise.resolve(binaries)
     return binaries
   }

@@ -2,6 +2,7 @@ import type { Command } from '@commander-js/extra-typings'
 
 import type { RecordedOperation } from './operation/recorded.ts'
 import { useFeatureFiles, type FeatureFiles } from '../etcd/feature-files.ts'
+import { declareOperations, type OperationTraits } from '../engine/operation-traits.ts'
 
 /** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
 export interface Feature {
@@ -13,9 +14,9 @@ export interface Feature {
   files?: FeatureFiles
 }
 
-export interface OperationKind {
-  /** Called only if a record of the operation is found, which is rare. */
-  load(): Promise<RecordedOperation>
+export interface OperationKind extends OperationTraits {
+  /** Called only if a record is found, which is rare. Without it, other commands neither run the stages nor cancel the operation. */
+  load?(): Promise<RecordedOperation>
 }
 
 let used: readonly Feature[] | undefined
@@ -23,10 +24,15 @@ let used: readonly Feature[] | undefined
 /** Hands the features to the session, before any command runs. */
 export function useFeatures(all: readonly Feature[]): void {
   used = all
+  declareOperations(operationKinds())
   useFeatureFiles(all.flatMap(({ files }) => files ?? []))
 }
 
 export function features(): readonly Feature[] {
   if (used === undefined) throw new Error('useFeatures was not called')
   return used
+}
+
+export function operationKinds(): ReadonlyMap<string, OperationKind> {
+  return new Map(features().flatMap(({ operations = {} }) => Object.entries(operations)))
 }

@@ -23,7 +23,7 @@ export async function fittingFormation(
   { cluster, store, freshToken }: { cluster: Cluster; store: PkiStore | undefined; freshToken: string },
   seen: ObservedState,
 ): Promise<Formation> {
-  const { joins, leaves, upgrades, on, may } = change
+  const { joins, leaves, mixesReleases, on, may } = change
   const foreign = [...checkPkiMatch(cluster, seen, store), ...checkEndedMembers(seen, store)]
   const others = foreign.length > 0 ? foreign : await checkCrlMatch(cluster, seen, store)
   if (others.length > 0) throw doNotFit('hosts', others)
@@ -31,7 +31,7 @@ export async function fittingFormation(
   if ('refused' in decided) throw doNotFit('hosts', decided.refused)
   const { formation } = decided
   const check = formation.kind === 'formed' ? membershipProblems : versionProblems
-  const misfits = ofTargets(check(cluster, seen, { joins, leaves, upgrades }), cluster, change, seen)
+  const misfits = ofTargets(check(cluster, seen, { joins, leaves, mixesReleases }), cluster, change, seen)
   if (misfits.length > 0) throw doNotFit('members', misfits)
   if (formation.kind === 'bootstrap' && may !== 'form') throw notFormed(isNarrowedUp(change))
   return formation
@@ -44,12 +44,12 @@ export async function fittingFormation(
 function ofTargets(
   problems: Problem[],
   cluster: Cluster,
-  { on, upgrades }: ProviderOptions,
+  { on, mixesReleases }: ProviderOptions,
   seen: ObservedState,
 ): Problem[] {
   if (on === undefined) return problems
   const found = [targetProblems(cluster, seen, on), problems.filter((problem) => concerns(problem, on))]
-  return found.find((each) => each.length > 0) ?? versionProblems(cluster, seen, { upgrades })
+  return found.find((each) => each.length > 0) ?? versionProblems(cluster, seen, { mixesReleases })
 }
 
 function doNotFit(who: 'hosts' | 'members', problems: readonly Problem[]): Error {

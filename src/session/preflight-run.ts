@@ -2,7 +2,7 @@ import { takeLocks } from '../engine/locks.ts'
 import { observe } from '../engine/observe.ts'
 import { refuse } from '../engine/refuse.ts'
 import type { ObservedState } from '../observe/state.ts'
-import { openProvider, type ProviderWishes } from './etcd-provider.ts'
+import { openProvider, type ProviderWishes, type EtcdProvider } from './etcd-provider.ts'
 import { noInputs } from './step-inputs.ts'
 import { contextOf, type Session } from './session.ts'
 
@@ -15,6 +15,26 @@ export async function refuseEarly(
   seen: ObservedState | undefined,
   change: ProviderWishes,
 ): Promise<void> {
+  const { probes } = await checkedProvider(session, seen, change)
+  // Takes all locks once, to find another run or an unreadable host before the inventory is edited.
+  const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes, emit: () => {} })
+  await locks.release()
+}
+
+/** The same without the locks, for a command that has found nothing to change. */
+export async function refuseMismatch(
+  session: Session,
+  seen: ObservedState | undefined,
+  change: ProviderWishes = {},
+): Promise<void> {
+  await checkedProvider(session, seen, change)
+}
+
+async function checkedProvider(
+  session: Session,
+  seen: ObservedState | undefined,
+  change: ProviderWishes,
+): Promise<EtcdProvider> {
   const provider = await openProvider(
     { ...session, on: undefined },
     { may: 'change', recorded: undefined, uses: noInputs, ...change },
@@ -24,8 +44,5 @@ export async function refuseEarly(
   const found = seen ?? provider.see(await observe(context, [...session.connections.keys()]))
   refuse(session, provider.check(found))
   await provider.prepare(found, { purpose: 'glance' })
-  if (change.moves?.length === 0) return
-  // Takes all locks once, to find another run or an unreadable host before the inventory is edited.
-  const locks = await takeLocks(session.connections, session.fence, { ...context, emit: () => {} })
-  await locks.release()
+  return provider
 }

@@ -1,7 +1,6 @@
 import { DeployError, refusedError, type ExitCode } from '../../base/errors.ts'
 import type { Problem } from '../../engine/problem.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
-import { operationNames } from '../../engine/operation-names.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { moving } from './stages.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -25,7 +24,7 @@ import {
   takeMovesBack,
   turnedRound,
 } from '../../session/inventory/edit-addresses.ts'
-import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
 import { tellEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded, reachedAt } from '../../session/operation/recorded-places.ts'
@@ -38,10 +37,9 @@ import { checkRecovery, confirmRecovery } from './recovery-checks.ts'
 import { refuseEarlyFor, refuseUnissuable } from './preflight.ts'
 import { changeBackLine } from './recorded.ts'
 import { resumeMoves, wishesWhileMoving } from './resume.ts'
+import { operationName } from './operation-name.ts'
 
 export interface ChangeIpOptions extends OperationOptions, AddressArguments {}
-
-const operationName = operationNames.changeIp
 
 /** Changes addresses, ports or DNS names of members. Reads their current ones from the hosts and from etcd. */
 export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
@@ -67,7 +65,7 @@ export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
       },
       observe: () => seeHosts(session, [() => socketsProbe]),
       // A CA rotation may be paused for months, and could not resume while members have lost their addresses.
-      suspend: suspendRotation,
+      suspend: suspendIfPossible,
       decide: (found) => decide(session, options, found),
     })
   return withSession({ command: operationName, reachAlso }, options, work)

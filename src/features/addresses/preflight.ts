@@ -1,18 +1,19 @@
-import { moving } from './stages.ts'
+import { moving, changingAddresses } from './stages.ts'
 import { refuseForbiddingCa } from '../../desired/ca-limits.ts'
 import { refuseClockBefore, refuseWrongClock } from '../../desired/issue-times.ts'
 import { addressesOf, type Move } from '../../inventory/move.ts'
 import type { ObservedState } from '../../observe/state.ts'
-import { operationNames } from '../../engine/operation-names.ts'
-import { refuseEarly } from '../../session/preflight-run.ts'
+import { refuseEarly, refuseMismatch } from '../../session/preflight-run.ts'
 import type { Session } from '../../session/session.ts'
+import { suspendableOperations } from '../../engine/operation-traits.ts'
+import { operationName } from './operation-name.ts'
 
 /** Refuses moves that a run would refuse later, before the inventory is edited. Observes the hosts again, unless `seen` is given. */
 export async function refuseEarlyFor(session: Session, moves: readonly Move[], seen?: ObservedState): Promise<void> {
   const { cluster } = session
-  // A CA rotation may be paused meanwhile.
-  const operation = [operationNames.changeIp, operationNames.rotateCa]
-  await refuseEarly(session, seen, { moves, operation })
+  const operation = [operationName, ...suspendableOperations()]
+  if (moves.length === 0) return refuseMismatch(session, seen, { operation })
+  await refuseEarly(session, seen, { ...changingAddresses(moves), operation })
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
   await session.state.provePassphrase(await session.state.openPkiToSign())
 }

@@ -1,7 +1,14 @@
-import type { Probe, ProbeOutput } from '../../engine/playbook.ts'
+import type { ProbeOutput } from '../../engine/playbook.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import { translationNames } from './redirect-rules.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import type { ParsedProbe } from '../../observe/probe/parsed.ts'
+
+declare module '../../observe/state.ts' {
+  interface ReachedHost {
+    recovery?: RecoverySeen | undefined
+  }
+}
 
 /** Facts about a host that are read only while members that lost each other's addresses are reconnected. */
 export interface RecoverySeen {
@@ -15,14 +22,17 @@ export interface RecoverySeen {
   dataKiB: number
 }
 
-export function recoveryProbe(cluster: HostCluster): Probe {
+export function recoveryProbe(cluster: HostCluster): ParsedProbe {
   const { data, wal = '' } = cluster.paths
   const { chain, table, label } = translationNames(cluster)
-  return { name: 'recovery', script: { text: probe, args: [chain, table, label, data, wal] } }
+  return {
+    name: 'recovery',
+    script: { text: probe, args: [chain, table, label, data, wal] },
+    parse: (output) => ({ recovery: readRecovery(output) }),
+  }
 }
 
-export function readRecovery(output: ProbeOutput | undefined): RecoverySeen | undefined {
-  if (output === undefined) return undefined
+export function readRecovery(output: ProbeOutput): RecoverySeen {
   const words = output.stdout.split('\n').map((line) => line.split(' '))
   const of = (name: string): string[] => words.filter(([word]) => word === name).map((line) => line.slice(1).join(' '))
   return {

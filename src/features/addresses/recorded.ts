@@ -13,15 +13,17 @@ import {
   type RecordedOperation,
 } from '../../session/operation/recorded.ts'
 import { movesRecorded, placeDiffers } from '../../session/operation/recorded-places.ts'
+import { changingAddresses } from './stages.ts'
+import { recoveryProbe } from './probe.ts'
 
 /** If the record has a name for copies of the data, the operation also recovers the cluster from a lost quorum. */
 export const recordedAddressChange = {
   stages: async ({ args }) => {
     const { changeIp, recoverAddresses } = await import('../../../playbooks/change-ip.ts')
     const { copy } = args
-    const moves = movesRecorded({ args })
-    if (typeof copy !== 'string') return { stages: changeIp.stages, running: { moves } }
-    return { stages: recoverAddresses({ copy }).stages, running: { moves, recovers: true } }
+    const running = changingAddresses(movesRecorded({ args }))
+    if (typeof copy !== 'string') return { stages: changeIp.stages, running }
+    return { stages: recoverAddresses({ copy }).stages, running: { ...running, probes: [recoveryProbe] } }
   },
   progress: movesOf,
   differences: (cluster, record) =>

@@ -6,6 +6,7 @@ import type { Move } from '../../inventory/move.ts'
 import { isHealthy, memberOfNode } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { DesiredState } from '../../desired/state.ts'
+import type { ClusterChange } from '../../session/cluster-change.ts'
 
 const targets = [
   'certificates name both',
@@ -19,7 +20,15 @@ const targets = [
 /** The goal of one stage while members change their addresses. */
 export type AddressTarget = (typeof targets)[number]
 
-export function isAddressTarget(target: string | undefined): target is AddressTarget {
+export function changingAddresses(moves: readonly Move[]) {
+  return {
+    clusterDuring: (cluster) => moving(cluster, moves),
+    clusterAt: (cluster, target) => moving(cluster, moves, isAddressTarget(target) ? target : undefined),
+    restartsTogether: (target) => target === 'find each other',
+  } satisfies ClusterChange
+}
+
+function isAddressTarget(target: string | undefined): target is AddressTarget {
   return (targets as readonly (string | undefined)[]).includes(target)
 }
 

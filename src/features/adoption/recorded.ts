@@ -1,11 +1,12 @@
 import type { OperationRecord } from '../../engine/operation.ts'
 import { finishLine, progressOnHosts, type RecordedOperation } from '../../session/operation/recorded.ts'
 import { readAdopted } from './adopted.ts'
+import { adopting } from './change.ts'
 
 export const recordedAdoption = {
   stages: async () => {
     const { default: playbook } = await import('../../../playbooks/adopt.ts')
-    return { stages: playbook.stages, running: { may: 'change', adopts: true } }
+    return { stages: playbook.stages, running: adopting }
   },
   progress: (cluster, operation: OperationRecord, seen) =>
     progressOnHosts(

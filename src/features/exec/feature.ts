@@ -4,6 +4,11 @@ import { addExec } from './cli.ts'
 export const exec: Feature = {
   commands: [addExec],
   operations: {
-    'exec --rolling': { load: async () => (await import('./recorded.ts')).recordedRolling },
+    'exec --rolling': {
+      keepsMembers: true,
+      stopsMembers: true,
+      abortDoes: 'skip the remaining hosts, and start the stopped member',
+      load: async () => (await import('./recorded.ts')).recordedRolling,
+    },
   },
 }

@@ -1,12 +1,11 @@
 import { randomUUID } from 'node:crypto'
 
-import { operationNames } from '../../engine/operation-names.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { refusal, type Problem } from '../../engine/problem.ts'
 import { usageError, type ExitCode } from '../../base/errors.ts'
 import { seeHosts } from '../../observe/hosts.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
-import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
 import { namedInventory } from '../../session/options.ts'
 import { warnOfUnfinished } from '../../session/run-stages.ts'
@@ -22,7 +21,7 @@ export interface RollingOptions extends OperationOptions {
   reboot?: true | 'if-needed'
 }
 
-const name = operationNames.execRolling
+const name = 'exec --rolling'
 
 /** Runs a command on one host after the other, each while its member is stopped. */
 export function execRolling(words: readonly string[], options: RollingOptions): Promise<ExitCode> {
@@ -35,7 +34,7 @@ export function execRolling(words: readonly string[], options: RollingOptions): 
       throw usageError('--sudo and --on need a command', 'an unfinished run keeps its own options')
     return runOperation(session, options, {
       name,
-      suspend: suspendRotation,
+      suspend: suspendIfPossible,
       observe: () => seeHosts(session, [etcdCountProbe]),
       decide: (found) => Promise.resolve(decide(session, { options, reconnect }, hasWork ? job : undefined, found)),
     })

@@ -5,7 +5,7 @@ import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { memberFailure, memberState } from '../../steps/scripts/startup-failure.ts'
-import { startLearner, startMember } from '../../steps/scripts/start-and-restart.ts'
+import { startMember } from '../../steps/scripts/start-and-restart.ts'
 import {
   isHealthy,
   mayBeMember,
@@ -175,3 +175,5 @@ function withEntry(seen: ObservedState, entry: MemberEntry): ObservedState {
 const add = shellFile(import.meta.url, './add-member.sh')
 
 const promoteOnceCaughtUp = shellFile(import.meta.url, './promote-once-caught-up.sh')
+
+export const startLearner = shellFile(import.meta.url, './start-learner.sh')

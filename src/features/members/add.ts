@@ -3,7 +3,7 @@ import type { NodeName, Cluster } from '../../inventory/model.ts'
 import { endpoints } from '../../inventory/move.ts'
 import { observeAfterElection } from '../../observe/after-election.ts'
 import { nodeNamed } from '../../session/inventory/find-node.ts'
-import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory, type ChangeOptions } from '../../session/options.ts'
 import { tellEndpoints } from '../../session/print-cluster.ts'
 import {
@@ -69,7 +69,7 @@ function operationOf(session: Session, options: OperationOptions, names: readonl
       },
     },
     observe: () => observeAfterElection(session),
-    suspend: suspendRotation,
+    suspend: suspendIfPossible,
     decide: (found) => Promise.resolve(planOf(session, options, names, found)),
   }
 }

@@ -5,7 +5,10 @@ export const members: Feature = {
   commands: [addMember],
   operations: {
     'member add': { load: async () => (await import('./recorded.ts')).recordedAddition },
-    'member remove': { load: async () => (await import('./recorded.ts')).recordedRemoval },
+    'member remove': {
+      skipsLostHosts: true,
+      load: async () => (await import('./recorded.ts')).recordedRemoval,
+    },
     'member replace': { load: async () => (await import('./recorded.ts')).recordedReplacement },
   },
 }

@@ -12,6 +12,7 @@ import {
 } from '../../session/operation/recorded.ts'
 import { movesRecorded, endpointsIn, ownerDiffers, placeDiffers } from '../../session/operation/recorded-places.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
+import { removing } from './removal-checks.ts'
 
 export const recordedAddition = {
   stages: async ({ args: { node } }) => {
@@ -43,8 +44,11 @@ export const recordedRemoval = {
     if (leaves === undefined) return undefined
     const { default: playbook } = await import('../../../playbooks/member-remove.ts')
     const paused = record.suspended && (await knownOperation(record.suspended))?.running
-    const keepsFiles = paused?.moves !== undefined || paused?.enablesTls === true || paused?.upgrades === true
-    return { stages: playbook.stages.slice(0, keepsFiles ? -1 : undefined), running: { ...paused, leaves } }
+    const keepsFiles = paused?.clusterAt !== undefined || paused?.mixesReleases === true
+    return {
+      stages: playbook.stages.slice(0, keepsFiles ? -1 : undefined),
+      running: { ...paused, ...removing(leaves) },
+    }
   },
   progress: removalOf,
   differences: removalDiffers,

@@ -6,6 +6,15 @@ import { reached, type ObservedState } from '../../observe/state.ts'
 import type { RemovedMember } from '../../desired/state.ts'
 import { removedHostProblems } from './removed-host.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import type { ClusterChange } from '../../session/cluster-change.ts'
+
+export function removing(leaves: RemovedMember): ClusterChange {
+  // `start` and `restart` do not remove the member, even while its removal is unfinished.
+  return {
+    leaves,
+    check: ({ cluster, may }, seen) => (may === 'restart' ? [] : leavingProblems(cluster, leaves, seen)),
+  }
+}
 
 /**
  * Runs again before every change, because the health of the other members may have changed. Problems on the member's own host are only

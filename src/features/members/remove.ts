@@ -1,6 +1,5 @@
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
-import { operationNames } from '../../engine/operation-names.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { RemovedMember } from '../../desired/state.ts'
 import type { ReplacedLines } from '../../inventory/source/replaced-lines.ts'
@@ -8,7 +7,7 @@ import { withoutNode } from '../../inventory/without-node.ts'
 import { observeAfterElection } from '../../observe/after-election.ts'
 import { isRemoved, memberList } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import { checkUnfinished, withoutMember } from '../../preflight/unfinished.ts'
+import { checkUnfinished } from '../../preflight/unfinished.ts'
 import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
 import { duringAdoption } from '../adoption/during-adoption.ts'
@@ -33,8 +32,10 @@ import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
 import { amongMembers } from '../../session/without-new-nodes.ts'
 import { nearest } from '../../base/nearest.ts'
 import { forgetHost } from '../../session/forget-ended.ts'
+import { removing } from './removal-checks.ts'
+import { withoutMember } from './without-member.ts'
 
-const operationName = operationNames.memberRemove
+const operationName = 'member remove'
 
 /** Removes a member permanently and cleans up its host. If the host is unreachable, the same command cleans it up later. */
 export function memberRemove(word: string, options: OperationOptions): Promise<ExitCode> {
@@ -104,7 +105,7 @@ async function planOf(
   const args = { node: target.name, id: target.id, ...(target.node === undefined ? {} : { host: target.node }) }
   const record = own ?? beginOperation({ name: operationName, args, finish }, suspended)
   const known = await knownOperation(record)
-  const running = { ...known?.running, leaves: target, withoutUnreachable: true } as const
+  const running = { ...known?.running, ...removing(target), withoutUnreachable: true } as const
   return {
     record,
     check: async () => {

@@ -16,7 +16,7 @@ import { notConfirmed } from '../../session/confirm.ts'
 import { duringAdoption, type ConfirmFound } from '../adoption/during-adoption.ts'
 import { editMoves, refuseUnsayable, takeMovesBack } from '../../session/inventory/edit-addresses.ts'
 import { nodeNamed } from '../../session/inventory/find-node.ts'
-import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
 import { tellEndpoints } from '../../session/print-cluster.ts'
@@ -56,7 +56,7 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
       // The old member has not left yet, so only the address that `--with` wrote must be restored.
       cancellation: { undo: (record) => takeMovesBack(session, movesRecorded(record)) },
       observe: () => observeAfterElection(session),
-      suspend: suspendRotation,
+      suspend: suspendIfPossible,
       decide: (found) => Promise.resolve(planOf(session, options, name, found)),
     })
   }

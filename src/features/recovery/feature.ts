@@ -1,9 +1,13 @@
 import type { Feature } from '../../session/feature.ts'
 import { addRecover } from './cli.ts'
+import { operationName } from './operation-name.ts'
 
 export const recovery: Feature = {
   commands: [addRecover],
   operations: {
-    recover: { load: async () => (await import('../backups/restore/recorded.ts')).recordedRestoration },
+    [operationName]: {
+      formsNewCluster: true,
+      load: async () => (await import('../backups/restore/recorded.ts')).recordedRestoration,
+    },
   },
 }

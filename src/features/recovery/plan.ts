@@ -1,5 +1,4 @@
 import { quoteFileName } from '../../base/quote.ts'
-import { operationNames } from '../../engine/operation-names.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { refusedError, type DeployError } from '../../base/errors.ts'
@@ -37,6 +36,7 @@ import { noChoice, sourceText } from './choose.ts'
 import type { RecoverOptions } from './command.ts'
 import { expectedData } from './expected-data.ts'
 import { findSources, takeNewest } from './sources.ts'
+import { operationName } from './operation-name.ts'
 
 export async function planRecovery(whole: Session, options: RecoverOptions, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)
@@ -52,7 +52,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
   const skipHashCheck = options.skipHashCheck === true
   const unproven = skipHashCheck ? ' --skip-hash-check' : ''
   const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}`
-  const record = await recordOf(whole, found, now, { name: operationNames.recover, finish, args: { from } })
+  const record = await recordOf(whole, found, now, { name: operationName, finish, args: { from } })
   return {
     record,
     check: async () => {

@@ -1,5 +1,4 @@
 import type { Emit } from '../../engine/events.ts'
-import { operationNames } from '../../engine/operation-names.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
 import { nearlyFull } from '../../etcd/quota.ts'
@@ -22,6 +21,7 @@ import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
 import { onRunning, onStopped, type Reclaiming } from './run.ts'
 import { seeSettled } from './settle.ts'
 import { awaitStarting, compact, defragment, defragsIn, disarm, shrinkStopped, type Finished } from './steps.ts'
+import { traitsOf } from '../../engine/operation-traits.ts'
 
 /** Compacts, defragments and clears the alarm NOSPACE. It needs no operation record, as the members show what is left to do. */
 export function reclaim(options: ChangeOptions): Promise<ExitCode> {
@@ -82,9 +82,9 @@ async function besideOperation(session: Session, seen: ObservedState): Promise<C
   return { ...beside, may: 'restart', isCertain: true, withoutUnreachable: true }
 }
 
-/** The stopped members that may run for a moment. These two operations stop members themselves, and start them when they resume. */
+/** The stopped members that may run for a moment. An unfinished operation may have stopped them itself. */
 function startable({ before, change }: Reclaiming): string[] {
-  if (change.operation === operationNames.execRolling || change.operation === 'upgrade') return []
+  if ([change.operation ?? []].flat().some((name) => traitsOf({ name }).stopsMembers)) return []
   return reachedHosts(before).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
 }
 

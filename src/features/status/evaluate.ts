@@ -1,4 +1,3 @@
-import { formsNewCluster } from '../../engine/operation-names.ts'
 import { isUntouched, restorationOf } from '../backups/restore/recorded.ts'
 import { failuresSurvived, quorumOf, type Voter } from '../../etcd/quorum.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -17,6 +16,7 @@ import type { ClusterStatus, DriftStatus, MemberStatus, OperationStatus, QuorumS
 import type { StatusReading } from './reading.ts'
 import { quotaOf } from '../../etcd/quota.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { traitsOf } from '../../engine/operation-traits.ts'
 
 export function statusOf(reading: StatusReading): ClusterStatus {
   const { cluster, seen, now } = reading
@@ -147,7 +147,7 @@ function operationStatus({ cluster, seen, operation: local, progress, runBy }: S
   const { name, finish, since, controller } = operation
   const holders = reachedHosts(seen).filter(([, on]) => on.operation !== undefined)
   const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
-  const isTooLate = formsNewCluster(name) && !isUntouched(cluster, restorationOf(operation), seen)
+  const isTooLate = traitsOf({ name }).formsNewCluster === true && !isUntouched(cluster, restorationOf(operation), seen)
   return {
     name,
     finish,

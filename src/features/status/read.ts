@@ -15,7 +15,6 @@ import { memberRemarks } from '../../preflight/remarks.ts'
 import { seeHosts, type SeeContext } from '../../observe/hosts.ts'
 import { hasEndedElsewhere, unfinishedOperation } from '../../preflight/unfinished.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { upgradeProbe } from '../upgrade/probe.ts'
 import { seeMembers } from '../../session/found/see-members.ts'
 import { EtcdProvider } from '../../session/etcd-provider.ts'
 import { seeWires } from '../../observe/network/tls-endpoints.ts'
@@ -65,8 +64,9 @@ export async function readStatus(
   const unfinished = unfinishedOperation(first, operation)
   const own = unfinished === undefined ? {} : { operation: unfinished.name }
   const known = unfinished === undefined ? undefined : await knownOperation(unfinished)
-  // The stage of an upgrade depends on data that only the upgrade probe reads.
-  const seen = known?.running.upgrades === true ? await seeHosts(context, [upgradeProbe]) : first
+  // The stage of an operation may depend on data that only its own probes read.
+  const probes = known?.running.probes
+  const seen = probes === undefined ? first : await seeHosts(context, probes)
   const options = { cluster, emit, signal, may: 'form' as const, recorded: operation, ...own, ...known?.running }
   const provider = new EtcdProvider(options, session.state)
   if (pki !== undefined) await provider.open()

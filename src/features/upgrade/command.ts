@@ -1,6 +1,5 @@
 import { refusedError, type ExitCode } from '../../base/errors.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
-import { operationNames } from '../../engine/operation-names.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { bringBinaries } from '../../desired/fetch-binaries.ts'
@@ -15,7 +14,7 @@ import { firstProblems } from '../../preflight/first-problems.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
 import { releaseProblems } from '../../preflight/releases/problems.ts'
 import { confirmQuorumImpact } from '../../session/confirm.ts'
-import { beginOperation, suspendRotation } from '../../session/operation/record.ts'
+import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
 import {
@@ -34,10 +33,12 @@ import { checkInstalled, checkOutdated, checkPath, checkUpgrade } from './checks
 import { wasReverted, editRelease, withRelease } from './edit-release.ts'
 import { savedSnapshot } from './saved-snapshot.ts'
 import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
+import { upgrading } from './recorded.ts'
+import { suspendableOperations } from '../../engine/operation-traits.ts'
 
 const operationName = 'upgrade'
 /** A CA rotation may be paused during the upgrade. */
-const allowed = [operationName, operationNames.rotateCa]
+const allowed = (): string[] => [operationName, ...suspendableOperations()]
 
 /** Upgrades or downgrades etcd on all members. The current release is read from the members. */
 export function upgrade(release: string | undefined, options: OperationOptions): Promise<ExitCode> {
@@ -72,7 +73,7 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
       },
     },
     observe: () => seeHosts(session, [upgradeProbe]),
-    suspend: suspendRotation,
+    suspend: suspendIfPossible,
     decide: (found) => {
       const members = withoutNewNodes(session, found.seen)
       return decide(members, options, asked, { ...found, seen: hostsOf(members.cluster, found.seen) })
@@ -93,7 +94,7 @@ async function decide(
   refuse(session, releaseProblems(wanted.cluster.version))
   const record = own === undefined ? newRecord(wanted, options, found) : await resumed(session, own, asked, seen)
   if (record !== undefined) return planOf(session, wanted, options, { ...found, record, isNamed: asked !== undefined })
-  await refuseEarly(wanted, seen, { operation: allowed, upgrades: true })
+  await refuseEarly(wanted, seen, { ...upgrading, operation: allowed() })
   await editRelease(session, wanted.cluster.version)
   session.emit({ type: 'note', message: `every member runs etcd ${wanted.cluster.version}` })
   return undefined
@@ -190,7 +191,7 @@ async function checkBegin(
   isNamed: boolean,
 ): Promise<Problem[]> {
   const { cluster, emit } = wanted
-  await refuseEarly(wanted, seen, { operation: allowed, upgrades: true })
+  await refuseEarly(wanted, seen, { ...upgrading, operation: allowed() })
   for (const message of cluster.warnings) emit({ type: 'warning', message })
   const problems = await firstProblems([
     () => [
@@ -209,7 +210,7 @@ async function checkBegin(
 async function checkTurn(wanted: Session, recorded: OperationRecord, seen: ObservedState): Promise<Problem[]> {
   const problems = checkInstalled(wanted.cluster, seen)
   if (problems.length > 0) return problems
-  await refuseEarly(wanted, seen, { recorded, operation: allowed, upgrades: true })
+  await refuseEarly(wanted, seen, { recorded, ...upgrading, operation: allowed() })
   await bring(wanted, seen)
   return []
 }

@@ -4,6 +4,10 @@ import { addUpgrade } from './cli.ts'
 export const upgrade: Feature = {
   commands: [addUpgrade],
   operations: {
-    upgrade: { load: async () => (await import('./recorded.ts')).recordedUpgrade },
+    upgrade: {
+      keepsMembers: true,
+      stopsMembers: true,
+      load: async () => (await import('./recorded.ts')).recordedUpgrade,
+    },
   },
 }

@@ -1,8 +1,15 @@
-import type { Probe, ProbeOutput } from '../../engine/playbook.ts'
+import type { ProbeOutput } from '../../engine/playbook.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { minorSeries } from '../../etcd/versions.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import type { ParsedProbe } from '../../observe/probe/parsed.ts'
+
+declare module '../../observe/state.ts' {
+  interface ReachedHost {
+    upgrade?: UpgradeSeen | undefined
+  }
+}
 
 /** Facts about a host that are read only during a change of etcd's version. */
 export interface UpgradeSeen {
@@ -18,14 +25,17 @@ export interface UpgradeSeen {
   freeKiB: number
 }
 
-export function upgradeProbe(cluster: HostCluster): Probe {
+export function upgradeProbe(cluster: HostCluster): ParsedProbe {
   const { etcd, nextDir, stateDir } = layoutOf(cluster)
   const readsV2 = minorSeries(cluster.version) === '3.6' ? 'yes' : ''
-  return { name: 'upgrade', script: { text: probe, args: [cluster.paths.data, nextDir, etcd, stateDir, readsV2] } }
+  return {
+    name: 'upgrade',
+    script: { text: probe, args: [cluster.paths.data, nextDir, etcd, stateDir, readsV2] },
+    parse: (output) => ({ upgrade: readUpgrade(output) }),
+  }
 }
 
-export function readUpgrade(output: ProbeOutput | undefined): UpgradeSeen | undefined {
-  if (output === undefined) return undefined
+export function readUpgrade(output: ProbeOutput): UpgradeSeen {
   const words = output.stdout.split('\n').map((line) => line.split(' '))
   const valuesOf = (name: string): string[] => words.flatMap(([word, value = '']) => (word === name ? [value] : []))
   const index = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/.exec(valuesOf('snapshot')[0] ?? '')?.[1]

@@ -3,7 +3,6 @@ import { layoutOf } from '../../etcd/layout.ts'
 import { atLeast, minorSeries, sameSeries } from '../../etcd/versions.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { pushed } from '../../steps/binaries.ts'
-import { upgradeMember } from '../../steps/scripts/start-and-restart.ts'
 import { isHealthy, memberHost, voters } from '../../observe/members.ts'
 import { restartStep, whereItDiffers, type Restart } from '../../steps/rolling-restart.ts'
 import {
@@ -16,6 +15,7 @@ import {
 } from '../../observe/state.ts'
 import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '../../desired/state.ts'
 import { releaseOf } from './upgrade-path.ts'
+import { shellFile } from '../../base/shell-file.ts'
 
 /**
  * Upgrades running members one at a time, the leader last. Each member gets the staged binaries at its restart, and is rolled back if it
@@ -143,3 +143,5 @@ function withRelease(
       })),
   }
 }
+
+export const upgradeMember = shellFile(import.meta.url, './upgrade-member.sh')

@@ -29,11 +29,3 @@ export function asFound(cluster: Cluster, name: NodeName, on: HostSeen): HostSee
 export function isUntouched({ paths }: Cluster, { found, files }: ReachedHost): boolean {
   return found !== undefined && !files.has(paths.config)
 }
-
-/** The same host without the etcd to which this run has just returned the member: it is no obstacle. */
-export function withoutReturned(cluster: Cluster, name: NodeName, on: HostSeen): HostSeen {
-  if (on.kind !== 'reached' || on.process !== undefined) return on
-  const own = clusterOn(cluster, name)
-  const others = on.others.filter((other) => heldData(own, other).length === 0)
-  return others.length === on.others.length ? on : { ...on, isReturned: true, others, listening: [], holders: '' }
-}

@@ -1,5 +1,5 @@
-import type { ClusterStatus } from '../../features/status/model.ts'
+import type { Integrity } from './compare-hashes.ts'
 
-export function hashesText({ members }: NonNullable<ClusterStatus['integrity']>): string {
+export function hashesText({ members }: Integrity): string {
   return members.map(({ name, hash, notSeen }) => `${name}: ${hash ?? notSeen}`).join('; ')
 }

@@ -8,16 +8,15 @@ import { readFirewall } from '../network/firewall.ts'
 import { readEtcd } from './etcd.ts'
 import { readEntries, readFiles, readRestricted, readSpace, readFormed, readOperation } from './files.ts'
 import { isRouteSource, readAddress, readListening, readOthers, readPeerAddresses, readPeers } from './network.ts'
-import { readRecovery } from '../../features/addresses/probe.ts'
-import { readUpgrade } from '../../features/upgrade/probe.ts'
 import { readAdded, readProcess, readUnit } from './service.ts'
 import { withoutGiven } from '../service-environment.ts'
 import { readStoredBytes } from '../stored-database.ts'
 import { readV2Keys } from '../v2-keys.ts'
 import type { HostSeen, OtherEtcd } from '../state.ts'
+import { readMore, type ParsedProbe } from '../probe/parsed.ts'
 
 /** Parses the output of the probes. Invalid parts count as missing, which never makes a step less careful. */
-export function readHost(cluster: Cluster, reading: HostReading): HostSeen {
+export function readHost(cluster: Cluster, reading: HostReading, more: readonly ParsedProbe[] = []): HostSeen {
   if (reading.kind === 'unreachable') return reading
   const output = reading.outputs['host']
   if (output === undefined || output.code !== 0) {
@@ -104,12 +103,11 @@ export function readHost(cluster: Cluster, reading: HostReading): HostSeen {
     etcd: readEtcd(reading.outputs['etcd']),
     storedBytes: readStoredBytes(reading.outputs['etcd']?.stdout ?? ''),
     v2: readV2Keys(reading.outputs['etcd']?.stdout ?? ''),
-    recovery: readRecovery(reading.outputs['recovery']),
-    upgrade: readUpgrade(reading.outputs['upgrade']),
     peers: readPeers(reading.outputs['peers']),
     peerAddresses: readPeerAddresses(reading.outputs['peers']),
     ...(answers.size === 0 ? {} : { answers }),
     firewall: readFirewall(reading.outputs['peers']?.stdout.split('\n') ?? []),
+    ...readMore(reading.outputs, more),
   }
 }
 

@@ -3,9 +3,10 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { asMember } from '../../observe/found/as-member.ts'
 import { findEtcd } from './find-etcd.ts'
-import { seeHosts, type ProbeOf, type SeeContext } from '../../observe/hosts.ts'
+import { seeHosts, type SeeContext } from '../../observe/hosts.ts'
 import { heldData } from '../../observe/found/held-data.ts'
 import { reached, type ObservedState, type ReachedHost } from '../../observe/state.ts'
+import type { ProbeOf } from '../../observe/probe/parsed.ts'
 
 /**
  * Reads all hosts, also with members that another tool has set up: the returned cluster tells how to reach these. Only for commands that change

@@ -3,12 +3,13 @@ import { takeLocks } from '../../engine/locks.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { exitCode, refusedError, type ExitCode } from '../../base/errors.ts'
-import { seeHosts, type ProbeOf } from '../../observe/hosts.ts'
+import { seeHosts } from '../../observe/hosts.ts'
 import { abortLine, recordedOperation, checkUnfinished } from '../../preflight/unfinished.ts'
 import { progressOf } from './registry.ts'
 import { contextOf, type Session } from '../session.ts'
 import { intentOf, noteSuspended } from './record.ts'
 import { unreachable } from '../connect.ts'
+import type { ProbeOf } from '../../observe/probe/parsed.ts'
 
 export interface AbortOptions {
   /** Cancel the unfinished operation instead of resuming it. */

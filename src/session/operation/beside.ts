@@ -1,14 +1,10 @@
-import { operationNames } from '../../engine/operation-names.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { ClusterChange } from '../cluster-change.ts'
 import { knownOperation } from './registry.ts'
+import { traitsOf } from '../../engine/operation-traits.ts'
 
-/**
- * Returns the change with which a run may install the files of `pki/` while this operation is unfinished, or undefined if it may not. These
- * operations can rest for months, and leave the members and their addresses as they are.
- */
+/** Returns the change with which a run may install the files of `pki/` while this operation is unfinished, or undefined if it may not. */
 export async function certificatesBeside(unfinished: OperationRecord): Promise<ClusterChange | undefined> {
-  const names = [operationNames.rotateCa, operationNames.execRolling, 'tls enable', 'upgrade']
-  if (!names.includes(unfinished.name)) return undefined
+  if (traitsOf(unfinished).keepsMembers !== true) return undefined
   return { ...(await knownOperation(unfinished))?.running, operation: unfinished.name }
 }

@@ -4,10 +4,10 @@ import type { Intent } from '../../engine/intent.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { NodeName, SshTarget } from '../../inventory/model.ts'
-import { operationNames } from '../../engine/operation-names.ts'
 import type { Session } from '../session.ts'
 import { movesRecorded, reachedAt } from './recorded-places.ts'
 import { ownUser } from '../../base/own-user.ts'
+import { traitsOf } from '../../engine/operation-traits.ts'
 
 export interface PauseOptions {
   continue?: true
@@ -24,19 +24,19 @@ export function beginOperation(
   return { ...operation, since: new Date().toISOString(), controller, told: [], ...(suspended && { suspended }) }
 }
 
-/** For `Operation.suspend`: only a CA rotation can be suspended, as `pki/` records which certificates the members need meanwhile. */
-export function suspendRotation(other: OperationRecord): OperationRecord | 'in the way' {
-  return other.name === operationNames.rotateCa ? other : 'in the way'
+/** For `Operation.suspend`. */
+export function suspendIfPossible(other: OperationRecord): OperationRecord | 'in the way' {
+  return traitsOf(other).isSuspendable === true ? other : 'in the way'
 }
 
-/** Returns the old and the new SSH addresses of hosts that an unfinished or suspended `change-ip` moves. */
+/** Returns the old and the new SSH addresses of hosts that an unfinished or suspended operation moves. */
 export async function reachedAmid({
   cluster,
   state,
 }: Pick<Session, 'cluster' | 'state'>): Promise<Map<NodeName, readonly SshTarget[]>> {
   const recorded = await state.record.read()
   const moving = recorded?.suspended ?? recorded
-  return reachedAt(cluster, moving?.name === operationNames.changeIp ? movesRecorded(moving) : [])
+  return reachedAt(cluster, moving && traitsOf(moving).movesHosts ? movesRecorded(moving) : [])
 }
 
 export function noteSuspended({ emit }: Pick<Session, 'emit'>, { suspended }: OperationRecord): void {

@@ -1,7 +1,7 @@
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { ObservedState } from '../../observe/state.ts'
-import { features } from '../feature.ts'
+import { operationKinds } from '../feature.ts'
 import { finishLine, type KnownOperation, type Progress, type RecordedOperation } from './recorded.ts'
 
 /** Returns the stages of a recorded operation, or undefined if this version does not know the operation. */
@@ -20,6 +20,5 @@ export async function differencesOf(cluster: Cluster, record: OperationRecord, s
 }
 
 async function load({ name }: OperationRecord): Promise<RecordedOperation | undefined> {
-  const kinds = new Map(features().flatMap(({ operations = {} }) => Object.entries(operations)))
-  return kinds.get(name)?.load()
+  return operationKinds().get(name)?.load?.()
 }

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { OperationRecord } from '../../../src/engine/operation.ts'
-import { abortLine, checkUnfinished, unfinishedOperation, withoutMember } from '../../../src/preflight/unfinished.ts'
+import { abortLine, checkUnfinished, unfinishedOperation } from '../../../src/preflight/unfinished.ts'
 import type { HostSeen } from '../../../src/observe/state.ts'
 import { away, cluster, host } from '../observe/samples.ts'
+import { withoutMember } from '../../../src/features/members/without-member.ts'
 
 const record: OperationRecord = {
   name: 'rotate-certs --ca',

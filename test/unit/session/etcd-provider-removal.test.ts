@@ -11,6 +11,8 @@ import type { ProviderOptions } from '../../../src/session/cluster-change.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 import { openState } from '../../../src/state/state.ts'
+import { rotating } from '../../../src/features/certificates/rotate/change.ts'
+import { removing } from '../../../src/features/members/removal-checks.ts'
 
 const dir = join(mkdtempSync(join(tmpdir(), 'removal-')), 'pki')
 const of: Cluster = { ...cluster({ binaries: { installed: '/usr/bin' } }), pki: { dir } }
@@ -41,13 +43,16 @@ async function providerOf(options: Partial<ProviderOptions>): Promise<EtcdProvid
   const { signal } = new AbortController()
   const provider = new EtcdProvider(
     { cluster: rest, emit: () => {}, signal, may: 'change', ...options },
-    openState(rest),
+    openState(options.cluster ?? rest),
   )
   await provider.open()
   return provider
 }
 
-async function refusals(now: ObservedState, options: Partial<ProviderOptions> = { leaves, withoutUnreachable: true }) {
+async function refusals(
+  now: ObservedState,
+  options: Partial<ProviderOptions> = { ...removing(leaves), withoutUnreachable: true },
+) {
   const provider = await providerOf(options)
   return provider.check(now).flatMap(({ error, warning }) => (warning === undefined ? error : []))
 }
@@ -90,7 +95,7 @@ test.each([
     const provider = await providerOf({
       cluster: { ...rest, pki, tls },
       leaves,
-      rotation: { from: 1, to: { from: 'imported' } },
+      ...rotating({ from: 1, to: { from: 'imported' } }),
     })
     const secure = memberEntries(of).map((member) => ({
       ...member,

@@ -12,14 +12,14 @@ import upgrade from '../../../playbooks/upgrade.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import type { Move } from '../../../src/inventory/move.ts'
 import type { Playbook } from '../../../src/api/playbook.ts'
-import { isAddressTarget, moving } from '../../../src/features/addresses/stages.ts'
+import { changingAddresses } from '../../../src/features/addresses/stages.ts'
 import { leaverNamed } from '../../../src/features/members/removed-member.ts'
 import { leavingProblems } from '../../../src/features/members/removal-checks.ts'
 import { checkNewMember } from '../../../src/features/members/add.ts'
 import { checkQuorumToReplace } from '../../../src/preflight/quorum/members.ts'
 import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
 import type { StageTarget } from '../../../src/desired/state.ts'
-import { isTlsTarget, withTlsStage } from '../../../src/features/certificates/tls-enable/tls-stages.ts'
+import { enablingTls } from '../../../src/features/certificates/tls-enable/tls-stages.ts'
 import { ofSize, seenIn, type Mixture } from './quorum-states.ts'
 import type { Case } from './quorum-walk.ts'
 
@@ -67,14 +67,12 @@ export const cases: Record<string, (mixture: Mixture) => Case> = {
   'change-ip': (mixture) => {
     const inventory = ofSize(sizeOf(mixture))
     const made = moves(inventory)
-    const at = (target: StageTarget | undefined) =>
-      moving(inventory, made, isAddressTarget(target) ? target : undefined)
+    const at = (target: StageTarget | undefined) => changingAddresses(made).clusterAt(inventory, target)
     return { playbook: changeIp, inventory, from: seenIn(inventory, mixture), at }
   },
   'tls enable': (mixture) => {
     const inventory = ofSize(sizeOf(mixture), { tls: { mode: 'mutual' } })
-    const at = (target: StageTarget | undefined) =>
-      withTlsStage(inventory, isTlsTarget(target) ? target : 'both for clients')
+    const at = (target: StageTarget | undefined) => enablingTls.clusterAt(inventory, target)
     return { playbook: tlsEnable, inventory, from: seenIn(ofSize(sizeOf(mixture)), mixture), at }
   },
 }

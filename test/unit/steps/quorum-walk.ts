@@ -5,9 +5,10 @@ import type { Playbook } from '../../../src/api/playbook.ts'
 import { guard } from '../../../src/preflight/quorum/restart.ts'
 import { reached, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
 import type { StageTarget } from '../../../src/desired/state.ts'
-import { startLearner, startMember, waitForMember } from '../../../src/steps/scripts/start-and-restart.ts'
+import { startMember, waitForMember } from '../../../src/steps/scripts/start-and-restart.ts'
 import { formed } from './quorum-states.ts'
 import { wanted } from '../desired/samples.ts'
+import { startLearner } from '../../../src/features/members/add-steps.ts'
 
 /** A playbook, the initial state of the cluster, and the inventory for each stage. */
 export interface Case {

@@ -31,6 +31,7 @@ import { keepBinaries } from './keep-binaries.ts'
 import { asksForUser, installRootCertificate } from '../survey/root-certificate.ts'
 import { securePeerUrl } from './secure-peer-url.ts'
 import { refuseUnread } from '../survey/unread-hosts.ts'
+import { adopting } from '../change.ts'
 
 export interface ConvertOptions extends OperationOptions, ConsentOptions {
   caCert?: string
@@ -139,7 +140,7 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       await securePeerUrl(session, seen)
       const { default: playbook } = await import('../../../../playbooks/adopt.ts')
       const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
-      return runStages(accepted, playbook.stages, options, { may: 'change', adopts: true, ...about })
+      return runStages(accepted, playbook.stages, options, { ...adopting, ...about })
     },
     report: async (after, outcome) => tellAfterwards(after, etcds, outcome.seen, options.json !== true),
   }

@@ -20,6 +20,7 @@ import { replacedProgram } from './replaced-program.ts'
 import { requiringUnits } from './requiring-units.ts'
 import { revertMembers } from '../conversion/steps.ts'
 import { refuseUnread } from '../survey/unread-hosts.ts'
+import { adopting } from '../change.ts'
 
 /** Lets converted members run again as before. */
 export function revert(names: string, options: ChangeOptions & ConsentOptions): Promise<ExitCode> {
@@ -61,7 +62,7 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
     for (const [name] of turns) {
       // Members that were returned before count for the quorum, too.
       const now = await seeMembers(session)
-      const about = { may: 'change', adopts: true, isCertain: true, operation: 'adopt' } as const
+      const about = { ...adopting, isCertain: true, operation: 'adopt' } as const
       await runStages({ ...session, cluster: now.cluster, on: new Set([name]) }, stages, options, about)
     }
     emit({ type: 'note', message: `${[...on].join(', ')}: returned to the previous tool, with the same data` })

@@ -16,8 +16,9 @@ import { contextOf, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
 import { proveWrites } from './prove-writes.ts'
 import { restorationOf, type DataFile } from './recorded.ts'
-import { highestRevision } from './revision.ts'
 import { endAbandoned } from './start-over.ts'
+import { binariesForRestore } from './binaries.ts'
+import { highestRevision } from '../../../observe/highest-revision.ts'
 
 interface Forming {
   /** The source, if the command has read it already. */
@@ -44,7 +45,13 @@ export async function formCluster(
   })
 
   const { default: playbook } = await import('../../../../playbooks/up.ts')
-  const running = { ...about, may: 'form', restores, intent: { ...intent, stays: true } } as const
+  const running = {
+    ...about,
+    may: 'form',
+    restores,
+    getBinaries: binariesForRestore,
+    intent: { ...intent, stays: true },
+  } as const
   const outcome = await runStages(session, playbook.stages, options, running)
   await (await session.state.openPki())?.rememberEtcdRevision(highestRevision(outcome.seen))
 

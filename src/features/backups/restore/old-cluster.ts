@@ -1,4 +1,3 @@
-import { formsNewCluster, operationNames } from '../../../engine/operation-names.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import type { Cluster } from '../../../inventory/model.ts'
@@ -13,6 +12,7 @@ import { returnToInventory } from '../../../session/inventory/remove-nodes.ts'
 import type { Cancellation } from '../../../session/operation/abort.ts'
 import type { Session } from '../../../session/session.ts'
 import { restorationOf } from './recorded.ts'
+import { traitsOf } from '../../../engine/operation-traits.ts'
 
 /** Reasons not to end the members on these hosts: they may belong to another cluster or node. */
 export function checkOldMembers(cluster: Cluster, seen: ObservedState, clusterId: string): Promise<Problem[]> {
@@ -28,8 +28,8 @@ export function checkOldMembers(cluster: Cluster, seen: ObservedState, clusterId
  * `pki/`. A restore may have ended the old cluster already, and only its record knows the data.
  */
 export function remainderOf(other: OperationRecord): OperationRecord | 'nothing' | 'in the way' {
-  if (formsNewCluster(other.name)) return 'in the way'
-  return [other, other.suspended].find((each) => each?.name === operationNames.rotateCa) ?? 'nothing'
+  if (traitsOf(other).formsNewCluster === true) return 'in the way'
+  return [other, other.suspended].find((each) => each && traitsOf(each).isSuspendable) ?? 'nothing'
 }
 
 /** Warns if the operation ends another one, which `remainderOf` has not suspended. */

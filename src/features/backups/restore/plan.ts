@@ -12,8 +12,8 @@ import type { Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
 import { isAmong, namesOf } from './members.ts'
 import type { Restoration } from './recorded.ts'
-import { highestRevision } from './revision.ts'
 import type { Situation } from './situation.ts'
+import { highestRevision } from '../../../observe/highest-revision.ts'
 
 /** The record of a new or resumed restore or recovery. */
 export async function recordOf(

@@ -1,8 +1,9 @@
 import { leastRaise } from './amounts.ts'
-import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { readBackups } from '../stored/read-backups.ts'
 import type { Situation } from './situation.ts'
+import { highestRevision } from '../../../observe/highest-revision.ts'
 
 /** Returns by how much a restore must raise this revision. A watch from a revision that the cluster has not reached gets no event and no error. */
 export async function raiseFor({ session, seen, store, earlier }: Situation, revision: number): Promise<number> {
@@ -22,11 +23,6 @@ export function raiseAbove(
   const restores = (store?.closed.length ?? 0) + (store?.formed === undefined ? 0 : 1) - 1
   const all = [revision, store?.etcdRevision ?? 0, restores * leastRaise, ...known.filter(Number.isSafeInteger)]
   return Math.max(...all) - revision + leastRaise
-}
-
-/** Returns 0 if no member answers. */
-export function highestRevision(seen: ObservedState): number {
-  return Math.max(0, ...reachedHosts(seen).map(([, { etcd }]) => Number(etcd?.status?.revision ?? 0)))
 }
 
 /** Tells the revision of the source from that of the new cluster, which is far higher. */

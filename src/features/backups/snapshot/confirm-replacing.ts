@@ -11,12 +11,12 @@ import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { keyChanges, LiveSum } from '../restore/live-sum.ts'
 import { namesOf } from '../restore/members.ts'
-import { highestRevision } from '../restore/revision.ts'
 import type { Situation } from '../restore/situation.ts'
 import type { Session } from '../../../session/session.ts'
 import { takeSnapshot } from '../../../session/snapshot/take.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
+import { highestRevision } from '../../../observe/highest-revision.ts'
 
 /** Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo the restore. */
 export async function confirmReplacing(now: Situation, source: Source, options: { snapshot?: boolean }): Promise<void> {

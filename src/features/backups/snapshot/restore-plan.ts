@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs'
 
 import { quoteFileName } from '../../../base/quote.ts'
-import { operationNames } from '../../../engine/operation-names.ts'
 import { asWarnings, type Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { snapshotToRestore } from '../../../etcd/snapshot-status.ts'
@@ -39,6 +38,7 @@ import { chooseBackup } from './newest-backup.ts'
 import { checkHostsAreFree, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
 import type { Given, Source } from './source.ts'
+import { replaceName, restoreName } from './operation-names.ts'
 
 export async function planRestore(whole: Session, options: RestoreOptions, given: Given, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)
@@ -64,7 +64,7 @@ export async function planRestore(whole: Session, options: RestoreOptions, given
   const { file, sha256, revision = 0 } = snapshot
   const about = source.kind === 'file' ? { ...snapshot, file: from } : snapshot
   const finish = lineFor(from)
-  const name = replaces ? operationNames.snapshotReplace : operationNames.snapshotRestore
+  const name = replaces ? replaceName : restoreName
   const args = { from, sha256, source: { label: from, file, sha256, revision } }
   const record = await recordOf(whole, found, now, { name, finish, args })
   return {

@@ -1,4 +1,3 @@
-import { operationNames } from '../../../engine/operation-names.ts'
 import type { ExitCode } from '../../../base/errors.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { runOperation, type OperationOptions } from '../../../session/operation/run.ts'
@@ -7,6 +6,7 @@ import { keepingOldCluster, remainderOf } from '../restore/old-cluster.ts'
 import { withSession } from '../../../session/session.ts'
 import { planRestore } from './restore-plan.ts'
 import { withGiven, type Given } from './source.ts'
+import { replaceName, restoreName } from './operation-names.ts'
 
 export interface RestoreOptions extends OperationOptions {
   replace?: true
@@ -20,9 +20,9 @@ export interface RestoreOptions extends OperationOptions {
 /** Creates a new cluster with the data of a snapshot. Only with `--replace` does it end an existing one. */
 export function snapshotRestore(word: string | undefined, options: RestoreOptions): Promise<ExitCode> {
   const replaces = options.replace === true || options.abort === true
-  const name = replaces ? operationNames.snapshotReplace : operationNames.snapshotRestore
+  const name = replaces ? replaceName : restoreName
   const run = (given: Given): Promise<ExitCode> =>
-    withSession({ command: operationNames.snapshotRestore, countsMembers: true }, options, (session) =>
+    withSession({ command: restoreName, countsMembers: true }, options, (session) =>
       runOperation(session, options, {
         name,
         ...(replaces && { cancellation: keepingOldCluster(session), suspend: remainderOf }),

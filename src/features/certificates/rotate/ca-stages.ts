@@ -1,6 +1,5 @@
 import { nextWave } from '../../../engine/plan.ts'
 import type { Stage, Step } from '../../../engine/playbook.ts'
-import type { NextCa } from '../../../pki/next-ca.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import type { DesiredState } from '../../../desired/state.ts'
@@ -11,31 +10,9 @@ import type { DesiredState } from '../../../desired/state.ts'
  */
 export type CaTarget = 'trust the old' | 'trust both' | 'issue from the new' | 'trust the new'
 
-export function isCaTarget(target: string | undefined): target is CaTarget {
-  return ['trust the old', 'trust both', 'issue from the new', 'trust the new'].includes(target ?? '')
-}
-
-export interface CaRotation {
-  /** Generation of the CA that signed certificates before the rotation. */
-  from: number
-  to: NextCa
-  /** The old CA has expired: restart all members that do not serve at the same time. */
-  restartTogether?: true
-}
-
 export function caTargetOf(store: PkiStore, from: number): CaTarget {
   if (store.next !== undefined) return store.generation === from ? 'trust both' : 'issue from the new'
   return store.generation === from ? 'trust the old' : 'trust the new'
-}
-
-/** Changes `pki/` to the target of the current stage. Writes nothing if it is already there. */
-export async function moveCa(store: PkiStore, { from, to }: CaRotation, target: CaTarget): Promise<void> {
-  if (target !== 'trust the old' && caTargetOf(store, from) === 'trust the old') await store.beginCa(to)
-  const next = store.next ?? store.generation
-  if (target === 'trust the old' || target === 'trust both') await store.issueFrom(from)
-  else await store.issueFrom(next)
-  if (target === 'trust the old') await store.trustOnly([from])
-  if (target === 'trust the new') await store.trustOnly([next])
 }
 
 export interface CaStage {
@@ -48,7 +25,7 @@ export interface CaStage {
 
 /** A stage is reached if the hosts match `pki/`, or if `pki/` is already at a later stage. */
 export function caStages(stages: readonly CaStage[]): Stage<DesiredState, ObservedState, CaTarget>[] {
-  const order = stages.map(({ target }) => target)
+  const order: readonly string[] = stages.map(({ target }) => target)
   return stages.map(({ steps, ...stage }, index) => {
     const stageOf = ({ ca }: DesiredState): number => (ca === undefined ? -1 : order.indexOf(ca))
     return {

@@ -1,9 +1,9 @@
 import { usageError, type ExitCode } from '../../../base/errors.ts'
 import type { OperationOptions } from '../../../session/operation/run.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
-import { operationNames } from '../../../engine/operation-names.ts'
 import type { DeliveryOptions } from '../pause-deliveries.ts'
 import { withSession, type Session } from '../../../session/session.ts'
+import { rotationName } from './operation-name.ts'
 
 export interface RotateOptions extends OperationOptions, DeliveryOptions {
   only?: LeafKind[]
@@ -14,7 +14,7 @@ export interface RotateOptions extends OperationOptions, DeliveryOptions {
 }
 
 export function rotateCerts(options: RotateOptions): Promise<ExitCode> {
-  const command = options.ca === true ? operationNames.rotateCa : 'rotate-certs'
+  const command = options.ca === true ? rotationName : 'rotate-certs'
   return withSession({ command, silentUnlessChanging: options.ifExpiring !== undefined }, options, async (session) => {
     refuseWithoutTls(session)
     if (options.ca === true) return (await import('./rotate-ca.ts')).rotateCaOf(session, options)

@@ -12,9 +12,8 @@ import { seeHosts } from '../../../observe/hosts.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { waysOut } from '../../../preflight/unfinished.ts'
 import { exportForClients, renewHandedOut } from '../export-at-pause.ts'
-import { operationNames } from '../../../engine/operation-names.ts'
 import { namedInventory } from '../../../session/options.ts'
-import { refuseEarly } from '../../../session/preflight-run.ts'
+import { refuseMismatch } from '../../../session/preflight-run.ts'
 import { proveCertificates } from '../verify.ts'
 import type { RotateOptions } from './command.ts'
 import { deliverAtPause } from './pause-for-clients.ts'
@@ -27,6 +26,8 @@ import { runStages } from '../../../session/run-stages.ts'
 import type { Session } from '../../../session/session.ts'
 import { unreachable } from '../../../session/connect.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
+import { rotating } from './change.ts'
+import { rotationName } from './operation-name.ts'
 
 /** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -36,7 +37,7 @@ export async function rotateCaOf(session: Session, options: RotateOptions): Prom
   // Throws if the unfinished rotation leads to another CA than the imported one.
   if (options.to === 'imported' && store.next !== undefined) await store.beginCa({ from: 'imported' })
   return runOperation(session, options, {
-    name: operationNames.rotateCa,
+    name: rotationName,
     observe: () => seeHosts(session),
     decide: (found) => decide(session, options, store, found),
   })
@@ -53,7 +54,7 @@ async function decide(
   const nothing = own === undefined ? nothingToDo(store, options) : undefined
   if (nothing !== undefined) {
     // Refuses an older copy of pki/, which may lack the result of the rotation.
-    await refuseEarly(session, seen, { moves: [] })
+    await refuseMismatch(session, seen)
     emit({ type: 'note', message: nothing })
     // A run may have been interrupted between the end of the rotation and its last delivery.
     await deliverIfAny(session, options, 'all')
@@ -101,23 +102,21 @@ async function decide(
           await confirmRestarts(session, options, 'to trust other CAs', await seeHosts(session))
         return passes
       }
-      return runStages(session, playbook.stages, options, { rotation, atPause, ...about })
+      return runStages(session, playbook.stages, options, { ...rotating(rotation), atPause, ...about })
     },
     report: async (_, { pausedAt, seen: now }, { intent }) => {
       const after = await storeOf(session)
-      await proveCertificates(session, options, after, { operation: operationNames.rotateCa }).catch(
-        (error: unknown) => {
-          const { operation: unfinished } = intent
-          if (pausedAt !== undefined)
-            emit({
-              type: 'warning',
-              code: 'operation-unfinished',
-              message: `${unfinished.name} is unfinished`,
-              next: waysOut(unfinished, unreachable(session.connections)),
-            })
-          throw error
-        },
-      )
+      await proveCertificates(session, options, after, { operation: rotationName }).catch((error: unknown) => {
+        const { operation: unfinished } = intent
+        if (pausedAt !== undefined)
+          emit({
+            type: 'warning',
+            code: 'operation-unfinished',
+            message: `${unfinished.name} is unfinished`,
+            next: waysOut(unfinished, unreachable(session.connections)),
+          })
+        throw error
+      })
       if (pausedAt === undefined) {
         await renewHandedOut(session, after, now)
         emit({ type: 'note', message: doneText(after) })
@@ -127,7 +126,7 @@ async function decide(
       const abort = `etcd-deploy rotate-certs --ca --abort${namedInventory(options)}`
       const back = aborting || expired ? [] : [`to go back to the old CA instead: ${abort}`]
       await exportForClients(session, after, pausedAt, { intent, next: finish(aborting, options), back, seen: now })
-      deliveries.refuseIfHeld(operationNames.rotateCa, finish(aborting, options))
+      deliveries.refuseIfHeld(rotationName, finish(aborting, options))
     },
   }
 }
@@ -232,7 +231,7 @@ function recordOf(
 ): OperationRecord {
   const direction = aborting ? 'back' : 'forward'
   const about = { args: { ...(own?.args ?? { from }), direction }, finish: finish(aborting, options) }
-  return own === undefined ? beginOperation({ name: operationNames.rotateCa, ...about }) : { ...own, ...about }
+  return own === undefined ? beginOperation({ name: rotationName, ...about }) : { ...own, ...about }
 }
 
 function finish(aborting: boolean, options: RotateOptions): string {

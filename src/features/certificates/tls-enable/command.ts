@@ -1,6 +1,6 @@
 import type { ExitCode } from '../../../base/errors.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
-import { isHttps } from './tls-stages.ts'
+import { isHttps, enablingTls } from './tls-stages.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
@@ -59,7 +59,7 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
     record: own ?? beginOperation({ name: operationName, args: { mode }, finish }),
     check: async () => {
       if (own === undefined) await session.state.provePassphrase(await session.state.openPkiToSign())
-      await refuseEarly({ ...session, cluster }, seen, { recorded: own, operation: operationName, enablesTls: true })
+      await refuseEarly({ ...session, cluster }, seen, { recorded: own, operation: operationName, ...enablingTls })
       if (own === undefined) await refuseUndeliverableIfAny({ ...session, cluster }, options)
       return []
     },

@@ -1,5 +1,5 @@
 import type { OperationRecord } from '../../../engine/operation.ts'
-import { isHttps } from './tls-stages.ts'
+import { isHttps, enablingTls } from './tls-stages.ts'
 import { envValues } from '../../../etcd/env-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
@@ -14,7 +14,7 @@ import {
 export const recordedTlsEnable = {
   stages: async () => {
     const { default: playbook } = await import('../../../../playbooks/tls-enable.ts')
-    return { stages: playbook.stages, running: { enablesTls: true } }
+    return { stages: playbook.stages, running: enablingTls }
   },
   progress: tlsOf,
 } satisfies RecordedOperation

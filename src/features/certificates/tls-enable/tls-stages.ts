@@ -3,6 +3,7 @@ import { isLoopback, placeIn } from '../../../etcd/urls.ts'
 import type { Cluster, Tls } from '../../../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../../observe/state.ts'
 import type { DesiredState } from '../../../desired/state.ts'
+import type { ClusterChange } from '../../../session/cluster-change.ts'
 
 /** The goal of one stage while TLS is being enabled. */
 export type TlsTarget = 'both for clients' | 'TLS between members' | 'TLS alone'
@@ -13,7 +14,12 @@ const plain: Record<TlsTarget, Tls['plain']> = {
   'TLS alone': undefined,
 }
 
-export function isTlsTarget(target: string | undefined): target is TlsTarget {
+/** Clients can use http and https until a stage has another target. */
+export const enablingTls = {
+  clusterAt: (cluster, target) => withTlsStage(cluster, isTlsTarget(target) ? target : 'both for clients'),
+} satisfies ClusterChange
+
+function isTlsTarget(target: string | undefined): target is TlsTarget {
   return target !== undefined && Object.hasOwn(plain, target)
 }
 

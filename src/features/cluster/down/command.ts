@@ -30,9 +30,9 @@ import { endedCluster, endedWarning } from '../../../preflight/ended-members.ts'
 import { isSeenStopped, mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
 import { seeEnded } from '../../../session/forget-ended.ts'
 import { tellV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
-import { highestRevision } from '../../backups/restore/revision.ts'
 import { lacksBinaries } from './lacks-binaries.ts'
 import { dataFolders } from '../../../inventory/paths/data-folders.ts'
+import { highestRevision } from '../../../observe/highest-revision.ts'
 
 export interface DownOptions extends ChangeOptions {
   purge?: true

@@ -4,7 +4,7 @@ import { allWaves, stageAt } from '../../../../src/engine/plan.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import type { Move } from '../../../../src/inventory/move.ts'
 import { standingOf } from '../../../../src/features/status/drift.ts'
-import { isAddressTarget, moving } from '../../../../src/features/addresses/stages.ts'
+import { moving, changingAddresses } from '../../../../src/features/addresses/stages.ts'
 import { leafRequests } from '../../../../src/desired/certificate-requests.ts'
 import { membershipProblems } from '../../../../src/preflight/membership.ts'
 import type { RecoverySeen } from '../../../../src/features/addresses/probe.ts'
@@ -51,7 +51,7 @@ function seen(parts: Record<string, Partial<ReachedHost>> = {}): ObservedState {
 function walked(stages: typeof changeIp.stages, from: ObservedState, made: readonly Move[]): string[] {
   let now = from
   const want = (target?: string): DesiredState => {
-    const at = moving(before, made, isAddressTarget(target) ? target : undefined)
+    const at = changingAddresses(made).clusterAt(before, target)
     return {
       ...wanted(at, now, formation),
       ...(target === 'find each other' ? { restartTogether: true as const } : {}),

@@ -8,14 +8,10 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { FilePut } from '../../../../src/host/host.ts'
-import {
-  restartMember,
-  restartStuckMember,
-  startLearner,
-  startMember,
-  upgradeMember,
-} from '../../../../src/steps/scripts/start-and-restart.ts'
+import { restartMember, restartStuckMember, startMember } from '../../../../src/steps/scripts/start-and-restart.ts'
 import { putPrograms, runHere, temporaryFolder } from '../local-script.ts'
+import { startLearner } from '../../../../src/features/members/add-steps.ts'
+import { upgradeMember } from '../../../../src/features/upgrade/steps.ts'
 
 /**
  * A fake host. systemctl keeps the PID of the member in a file, and each restart uses the next PID of `pids`. A start fails if the settings

@@ -1,0 +1,39 @@
+/** What other commands must know about an unfinished operation, without its code. */
+export interface OperationTraits {
+  /** It restores data into a new cluster. Only its own command can leave out a dead host, with `--gone`. */
+  formsNewCluster?: true
+  /** It leaves the members and their addresses as they are, so certificates may be renewed while it rests, even for months. */
+  keepsMembers?: true
+  /** Other operations may suspend it, as `pki/` records what the members need meanwhile. */
+  isSuspendable?: true
+  /** It stops members itself, and starts them when it resumes. */
+  stopsMembers?: true
+  /** A host may be at the old or the new address of `args.moves`. */
+  movesHosts?: true
+  /** It can be finished although hosts are lost. */
+  skipsLostHosts?: true
+  /** What `--abort` does, if it does more than to cancel an operation that has changed nothing. */
+  abortDoes?: string
+  /** The only other way out of an operation that has no `--abort`. */
+  insteadOfAbort?: string
+}
+
+let declared: ReadonlyMap<string, OperationTraits> | undefined
+
+export function declareOperations(all: ReadonlyMap<string, OperationTraits>): void {
+  declared = all
+}
+
+/** An operation that this version does not know has none. */
+export function traitsOf({ name }: { name: string }): OperationTraits {
+  return operations().get(name) ?? {}
+}
+
+export function suspendableOperations(): string[] {
+  return [...operations()].flatMap(([name, { isSuspendable }]) => (isSuspendable === true ? [name] : []))
+}
+
+function operations(): ReadonlyMap<string, OperationTraits> {
+  if (declared === undefined) throw new Error('declareOperations was not called')
+  return declared
+}

@@ -1,0 +1,2 @@
+export const restoreName = 'snapshot restore'
+export const replaceName = 'snapshot restore --replace'

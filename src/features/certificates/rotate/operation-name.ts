@@ -1,0 +1,1 @@
+export const rotationName = 'rotate-certs --ca'
