@@ -84,10 +84,14 @@ for (const { from, to } of cancelled)
     }
   })
 
-test('the refusal of 3.4 names a snapshot that restores it', long, async () => {
+test('3.4 is left only without auth, and the refusal to return names a snapshot that restores it', long, async () => {
   await begunWith('3.4.23', ['node1'])
   await hostOutput('node1', 'etcdctl put written before')
+  await hostOutput('node1', 'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable')
+  expect(await refusalOf('3.5.16', '--allow-downtime')).toMatch(/^exit 3: [^]*etcdctl auth disable/)
+  await hostOutput('node1', 'etcdctl auth disable')
   const upgraded = await site.run(['upgrade', '3.5.16', '--yes', '--allow-downtime'])
+  expect(upgraded.code, eventText(upgraded)).toBe(0)
   const [, file = 'no snapshot'] = /snapshot saved: (\S+)/.exec(notesOf(upgraded)) ?? []
   await hostOutput('node1', 'etcdctl put written after')
   const refusal = await refusalOf('3.4.23')
