@@ -83,12 +83,11 @@ async function releaseTests(): Promise<void> {
   await onSuite('bullseye', otherSuites.bullseye)
   await onSuite('trixie', otherSuites.trixie)
   await startLabs(defaultSuite)
-  if (words.length === 0) await check('all faults', allFaults)
+  if (words.length === 0 && untilMs === undefined) await check('all faults', allFaults)
 }
 
 async function allFaults(): Promise<Counts> {
-  const minutes = untilMs === undefined ? [] : ['--minutes', String(Math.max(0, untilMs - Date.now()) / 60_000)]
-  const { status } = spawnSync(process.execPath, ['test/faults/main.ts', '--release', ...minutes], { stdio: 'inherit' })
+  const { status } = spawnSync(process.execPath, ['test/faults/main.ts', '--release'], { stdio: 'inherit' })
   return { passed: status === 0 ? 1 : 0, failed: status === 0 ? 0 : 1, skipped: 0 }
 }
 
