@@ -2,8 +2,8 @@
 export { defineInventory } from './inventory/define.ts'
 export type * from './inventory/define.ts'
 
-export { definePlaybook, stage } from './api/playbook.ts'
-export type { Playbook } from './api/playbook.ts'
+export { definePlaybook, stage } from './steps/playbook.ts'
+export type { Playbook } from './steps/playbook.ts'
 export type { Change, Probe, Stage, Step } from './engine/playbook.ts'
 
 // For writing steps and checks.

@@ -1,6 +1,6 @@
 import type { Cluster } from '../inventory/model.ts'
 import { ownProbes } from '../observe/probe/answers.ts'
-import type { Playbook } from '../api/playbook.ts'
+import type { Playbook } from '../steps/playbook.ts'
 import type { EtcdProvider } from './etcd-provider.ts'
 import type { HostsProvider } from './hosts-provider.ts'
 

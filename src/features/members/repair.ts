@@ -10,7 +10,7 @@ import { compareHashes, hasDifferences, type Hashes } from '../../observe/integr
 import { readHashes } from '../../observe/integrity/read-hashes.ts'
 import { isHealthy } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import type { Playbook } from '../../api/playbook.ts'
+import type { Playbook } from '../../steps/playbook.ts'
 import type { RunAbout } from '../../session/operation/run.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { integrityProblems } from '../../session/same-data.ts'

@@ -10,7 +10,7 @@ import { allWaves } from '../../../src/engine/plan.ts'
 import { withoutNode } from '../../../src/inventory/without-node.ts'
 import { hostProbe } from '../../../src/observe/probe/host.ts'
 import type { FileSeen, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
-import { stage, type Playbook } from '../../../src/api/playbook.ts'
+import { stage, type Playbook } from '../../../src/steps/playbook.ts'
 import { wanted } from '../desired/samples.ts'
 import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
 

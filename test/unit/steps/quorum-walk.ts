@@ -1,7 +1,7 @@
 import { nextWave, type Wave } from '../../../src/engine/plan.ts'
 import { DeployError } from '../../../src/base/errors.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
-import type { Playbook } from '../../../src/api/playbook.ts'
+import type { Playbook } from '../../../src/steps/playbook.ts'
 import { guard } from '../../../src/preflight/quorum/restart.ts'
 import { reached, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
 import type { StageTarget } from '../../../src/desired/state.ts'

@@ -1,7 +1,7 @@
 import { refusedError, exitCode, type ExitCode } from '../../../base/errors.ts'
 import type { DeployError } from '../../../base/errors.ts'
 import { combineErrors } from '../../../base/errors.ts'
-import { stage } from '../../../api/playbook.ts'
+import { stage } from '../../../steps/playbook.ts'
 import { peerUrl } from '../../../etcd/urls.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { turnOf } from '../../../observe/members.ts'

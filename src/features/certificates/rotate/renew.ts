@@ -9,7 +9,7 @@ import { reached, reachedHosts, type ObservedState } from '../../../observe/stat
 import { keepHandedOut } from '../../../pki/handed-out.ts'
 import { daysLeft } from '../../../pki/reissue.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { stage } from '../../../api/playbook.ts'
+import { stage } from '../../../steps/playbook.ts'
 import { recordedOperation } from '../../../preflight/unfinished.ts'
 import { renewHandedOut } from '../export-at-pause.ts'
 import { proveCertificates } from '../verify.ts'

@@ -3,7 +3,7 @@ import { basename, resolve } from 'node:path'
 
 import { converge } from '../../../engine/run.ts'
 import { exitCode, usageError, combineErrors, type ExitCode } from '../../../base/errors.ts'
-import type { Playbook } from '../../../api/playbook.ts'
+import type { Playbook } from '../../../steps/playbook.ts'
 import { withPlaybook } from '../../../session/with-playbook.ts'
 import { hostsProvider, type HostsProvider } from '../../../session/hosts-provider.ts'
 import type { ObservedState } from '../../../observe/state.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { memberAdd, memberReplace } from '../../../../playbooks/member-add.ts'
 import { allWaves, nextWave, stageAt } from '../../../../src/engine/plan.ts'
-import type { Playbook } from '../../../../src/api/playbook.ts'
+import type { Playbook } from '../../../../src/steps/playbook.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { membershipProblems } from '../../../../src/preflight/membership.ts'
 import type { ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
