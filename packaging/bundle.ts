@@ -1,3 +1,4 @@
+import { realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
@@ -55,11 +56,17 @@ await build({
     // Finding and linking a file costs more than its size. So what most commands need is in one file, with all that it imports.
     codeSplitting: {
       groups: [
-        { name: 'start', test: /\/src\/base\/(errors|own-version)\.ts$/, priority: 4 },
-        { name: 'program', test: /\/src\/cli\/(program|unknown-command)\.ts$/, priority: 3 },
-        { name: 'common', test: /\/src\/(features\/cluster\/up\/command|index|inventory\/load)\.ts$/, priority: 2 },
-        { name: 'ssh', test: /\/src\/host\/connect\.ts$/, priority: 1 },
+        { name: 'start', test: among('base/errors.ts', 'base/own-version.ts'), priority: 4 },
+        { name: 'program', test: among('cli/program.ts', 'cli/unknown-command.ts'), priority: 3 },
+        { name: 'common', test: among('features/cluster/up.ts', 'index.ts', 'inventory/load.ts'), priority: 2 },
+        { name: 'ssh', test: among('host/connect.ts'), priority: 1 },
       ],
     },
   },
 })
+
+/** Throws if one of these files of src/ has been moved: the program would still work, but start more slowly. */
+function among(...paths: string[]): (id: string) => boolean {
+  const files = paths.map((path) => realpathSync(resolve(import.meta.dirname, '../src', path)))
+  return (id) => files.includes(id)
+}

@@ -2,7 +2,6 @@ import { DeployError, exitCode, refusedError } from '../base/errors.ts'
 import type { Emit } from '../engine/events.ts'
 import { attempts } from '../host/attempts.ts'
 import type { Connection } from '../host/host.ts'
-import { loadInventory } from '../inventory/load.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { createAsk, type AskPerson } from '../ui/ask.ts'
 import { openRenderer } from '../ui/renderer.ts'
@@ -12,7 +11,8 @@ import { narrowed } from './inventory/find-node.ts'
 import { givenFlags, type CommonOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
 import { toExitCode } from './print-error.ts'
-import { openState, type StoredState } from '../state/state.ts'
+import type { StoredState } from '../state/state.ts'
+import { loadCluster } from './load-cluster.ts'
 
 /** A running command that prints the output of the hosts, and besides that only errors and warnings. */
 export interface HostOutputSession {
@@ -77,12 +77,14 @@ async function openHosts(
   connections: Map<string, Connection>,
   signal: AbortSignal,
 ): Promise<HostOutputSession> {
-  const cluster = adapt(await loadInventory(options.inventory))
-  const on = narrowed(cluster, options.on)
   const ask = unlessQuiet(createAsk({ given: givenFlags(options), signal, aside: (question) => question() }))
+  const reveal = secretReader(ask)
+  const { cluster: written, state } = await loadCluster(options.inventory, reveal)
+  const cluster = adapt(written)
+  const on = narrowed(cluster, options.on)
   const emit = await eventPrinter(options)
   for (const message of cluster.warnings) emit({ type: 'warning', message })
-  const context = { command, options, emit, ask, reveal: secretReader(ask) }
+  const context = { command, options, emit, ask, reveal }
   const known = attempts()
   const connect = (
     to: Parameters<typeof connectToAll>[0],
@@ -95,7 +97,7 @@ async function openHosts(
   for (const [name, connection] of await connect(among)) connections.set(name, connection)
   return {
     cluster: among,
-    state: openState(cluster, context.reveal),
+    state,
     connections,
     signal,
     write: outputWriter(),

@@ -1,5 +1,4 @@
 import { usageError, type ExitCode } from '../base/errors.ts'
-import { loadInventory } from '../inventory/load.ts'
 import type { Cluster, RevealSecret } from '../inventory/model.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { createAsk, type AskPerson } from '../ui/ask.ts'
@@ -8,7 +7,8 @@ import { cleanLine } from '../ui/text.ts'
 import { givenFlags, type CommonOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
 import { toExitCode } from './print-error.ts'
-import { openState, type StoredState } from '../state/state.ts'
+import type { StoredState } from '../state/state.ts'
+import { loadCluster } from './load-cluster.ts'
 
 /** A running command that needs the inventory and `pki/`, but no connection to a host. */
 export interface LocalSession {
@@ -33,9 +33,8 @@ export function withLocalSession(
     const ask = createAsk({ given: givenFlags(options), signal, aside: (question) => question() })
     const reveal = secretReader(ask)
     const tell = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
-    const cluster = await loadInventory(options.inventory, { connects: false })
+    const { cluster, state } = await loadCluster(options.inventory, reveal, { connects: false })
     for (const warning of cluster.warnings) tell(`${colors.yellow('!')} ${warning}`)
-    const state = openState(cluster, reveal)
     const store = await state.openPkiToSign()
     return work({ cluster, state, ask, reveal, tell, store, colors })
   })

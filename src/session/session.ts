@@ -7,7 +7,6 @@ import type { RunContext } from '../engine/run-context.ts'
 import { DeployErrors, type ExitCode } from '../base/errors.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { Connection, Fence } from '../host/host.ts'
-import { loadInventory } from '../inventory/load.ts'
 import type { Cluster, NodeName, RevealSecret, SshTarget } from '../inventory/model.ts'
 import { countWarnings } from '../inventory/rules.ts'
 import { commandTimeout } from '../inventory/timeouts.ts'
@@ -26,7 +25,8 @@ import { answerFailure, wordFailure } from './print-error.ts'
 import { secretReader } from './secrets.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import { readSource } from '../inventory/source/read.ts'
-import { openState, type StoredState } from '../state/state.ts'
+import type { StoredState } from '../state/state.ts'
+import { loadCluster, type LocalCluster } from './load-cluster.ts'
 
 /** The inventory, connections and output of a running command. */
 export interface Session {
@@ -63,7 +63,7 @@ export interface EventSessionOptions {
    * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It may include nodes
    * that are no longer in the inventory.
    */
-  reachAlso?: (local: Pick<Session, 'cluster' | 'state'>) => Promise<ReadonlyMap<NodeName, readonly SshTarget[]>>
+  reachAlso?: (local: LocalCluster) => Promise<ReadonlyMap<NodeName, readonly SshTarget[]>>
 }
 
 /** Connects to the hosts, reports what the command does as events, and ends with a summary. Returns the exit code and never throws. */
@@ -107,7 +107,8 @@ export async function withSession(
   let code: ExitCode
   let failure: { error: unknown } | undefined
   try {
-    const cluster = await loadInventory(options.inventory)
+    const reveal = secretReader(ask)
+    const { cluster, state } = await loadCluster(options.inventory, reveal)
     const on = narrowed(cluster, options.on)
     log = openRunLog({ command, cluster: cluster.name, env: process.env })
     events.push(log.emit)
@@ -117,8 +118,6 @@ export async function withSession(
     // Read-only commands do not repeat them.
     if (command === 'plan' || asksForChanges(command))
       for (const message of warnings.filter((each) => !later.includes(each))) emit({ type: 'warning', message })
-    const reveal = secretReader(ask)
-    const state = openState(cluster, reveal)
     const connecting = { command, options, emit, ask, reveal, signal }
     connections = new Map(await connectToAll(cluster, await reachAlso?.({ cluster, state }), connecting))
     const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`

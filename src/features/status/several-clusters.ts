@@ -2,7 +2,6 @@ import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
 import type { Emit } from '../../engine/events.ts'
 import { attempts } from '../../host/attempts.ts'
 import type { Cluster } from '../../inventory/model.ts'
-import { loadInventory } from '../../inventory/load.ts'
 import type { ClusterStatus } from './model.ts'
 import { deepened } from './deep.ts'
 import { readStatus } from './read.ts'
@@ -19,7 +18,7 @@ import { onInterrupt } from '../../session/interrupt.ts'
 import { givenFlags, type CommonOptions } from '../../session/options.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { wordFailure } from '../../session/print-error.ts'
-import { openState } from '../../state/state.ts'
+import { loadCluster } from '../../session/load-cluster.ts'
 
 /** More parallel logins would only slow each other down, because they use the CPU of the controller. */
 const clustersAtOnce = 8
@@ -64,11 +63,11 @@ export async function statusOfSeveral(
 async function statusIn(file: string, connecting: Omit<Connecting, 'emit'>, emitAll: Emit): Promise<ClusterStatus> {
   const { signal } = connecting
   signal.throwIfAborted()
-  const cluster = await loadInventory(file)
+  const { cluster, state } = await loadCluster(file, connecting.reveal)
   const emit = ofCluster(cluster, emitAll)
   const connections = await connectToAll(cluster, undefined, { ...connecting, emit })
   try {
-    const context = { cluster, state: openState(cluster), connections, emit, signal }
+    const context = { cluster, state, connections, emit, signal }
     const reading = await readStatus(context, () => deliveriesOf({ ...connecting, ...context }))
     return statusOf(await deepened(context, connecting.options, reading))
   } finally {
