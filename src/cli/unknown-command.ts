@@ -51,5 +51,3 @@ function suggestions(root: CommandUnknownOpts, group: CommandUnknownOpts, word: 
 export function callable(command: CommandUnknownOpts): CommandUnknownOpts[] {
   return command.commands.flatMap((each) => (each.commands.length === 0 ? [each] : callable(each)))
 }
-
-export { wholeName }

@@ -91,7 +91,11 @@ export async function withSession(
   const warned = new Set<string>()
   const events: Emit[] = [silentUnlessChanging ? silentUntilChange(renderer.emit) : renderer.emit]
   const emit = (event: RunEvent): void => {
-    if (event.type === 'warning' && warned.size === warned.add(`${event.host}: ${event.message}`).size) return
+    if (event.type === 'warning') {
+      const key = `${event.host}: ${event.message}`
+      if (warned.has(key)) return
+      warned.add(key)
+    }
     if (event.type === 'pause') progress.pausedAfter = event.stage
     for (const listener of events) listener(event)
   }

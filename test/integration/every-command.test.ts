@@ -2,7 +2,7 @@ import { copyFileSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, wr
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { program } from '../../src/cli/program.ts'
-import { callable, wholeName } from '../../src/cli/unknown-command.ts'
+import { callable } from '../../src/cli/unknown-command.ts'
 import { runEtcdDeploy, type RunOptions } from '../instruments/run-cli.ts'
 import { otherAddress, setAddresses } from '../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, stateFiles, type NodeName } from '../lab/lab.ts'
@@ -13,6 +13,7 @@ import { versionOn } from './support/releases.ts'
 import { differing, servedSerials } from './support/served-certificates.ts'
 import { newSite, tarballOf, type Site } from './support/site.ts'
 import { storeOf } from './support/store.ts'
+import { wholeName } from '../../src/session/command-options.ts'
 
 // The life of one cluster, in which each command is used once. The directories beside this file test each of them in depth.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']

@@ -19,7 +19,6 @@ import { joinsAsLearner, entryOf } from './add-steps.ts'
 import { removePendingCleanup } from './pending-cleanup.ts'
 import { amongMembers } from '../../session/without-new-nodes.ts'
 import type { Outcome } from '../../engine/run-context.ts'
-import type { Playbook } from '../../steps/playbook.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
@@ -33,6 +32,7 @@ import { nodeProblems } from '../../preflight/membership.ts'
 import { checkNewerData } from '../../preflight/data/newer.ts'
 import { checkMembersReachable } from '../../preflight/addresses/loopback.ts'
 import { checkQuorumToAdd } from '../../preflight/quorum/members.ts'
+import type { EtcdStage } from '../../desired/state.ts'
 
 const operationName = 'member add'
 
@@ -106,7 +106,7 @@ function planOf(
           next: [],
         })
       const { memberAdd: playbook } = await import('../../../playbooks/member-add.ts')
-      return runJoin(session, options, playbook, { name, seen, about })
+      return runJoin(session, options, playbook.stages, { name, seen, about })
     },
     report: () => removePendingCleanup(session, name),
   }
@@ -128,11 +128,11 @@ async function refuseLater(
   }
 }
 
-/** Runs a playbook that adds one node, without other nodes that are not members yet: etcd adds one at a time. */
+/** Runs the stages that add one node, without other nodes that are not members yet: etcd adds one at a time. */
 export function runJoin(
   session: Session,
   options: ChangeOptions,
-  { stages }: Playbook,
+  stages: readonly EtcdStage[],
   { name, seen, about }: { name: NodeName; seen: ObservedState; about: RunAbout },
 ): Promise<Outcome<ObservedState>> {
   return runStages(amongMembers(session, name, seen), stages, options, { ...about, joins: name })

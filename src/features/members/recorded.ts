@@ -13,6 +13,7 @@ import {
 import { movesRecorded, endpointsIn, ownerDiffers, placeDiffers } from '../../session/operation/recorded-places.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
 import { removing } from './removal-checks.ts'
+import type { EtcdStage } from '../../desired/state.ts'
 
 export const recordedAddition = {
   stages: async ({ args: { node } }) => {
@@ -84,10 +85,9 @@ function removalDiffers(cluster: Cluster, operation: OperationRecord, seen: Obse
 }
 
 export const recordedReplacement = {
-  stages: async ({ args: { node, id } }) => {
-    if (typeof node !== 'string') return undefined
-    const { memberReplace } = await import('../../../playbooks/member-add.ts')
-    return { stages: memberReplace({ id: String(id) }).stages, running: { joins: node } }
+  stages: async (record) => {
+    const { node } = record.args
+    return typeof node === 'string' ? { stages: await replacementStages(record), running: { joins: node } } : undefined
   },
   progress: replacementOf,
   differences: (cluster, record, seen) => {
@@ -96,6 +96,11 @@ export const recordedReplacement = {
     return [...placeDiffers(cluster, String(node), ...places), ...ownerDiffers(cluster, String(node), String(id), seen)]
   },
 } satisfies RecordedOperation
+
+export async function replacementStages({ args: { id } }: OperationRecord): Promise<readonly EtcdStage[]> {
+  const { memberReplace } = await import('../../../playbooks/member-add.ts')
+  return memberReplace({ id: String(id) }).stages
+}
 
 function replacementOf(_: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
   const members = memberList(seen)

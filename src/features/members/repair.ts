@@ -10,7 +10,6 @@ import { compareHashes, hasDifferences, type Hashes } from '../../observe/integr
 import { readHashes } from '../../observe/integrity/read-hashes.ts'
 import { isHealthy } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import type { Playbook } from '../../steps/playbook.ts'
 import type { RunAbout } from '../../session/operation/run.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { integrityProblems } from '../../session/same-data.ts'
@@ -32,18 +31,18 @@ export function checkRemaining(hashes: Hashes, name: NodeName, seen: ObservedSta
 export async function replaceAndDisarm(
   session: Session,
   options: ChangeOptions,
-  playbook: Playbook,
+  stages: readonly EtcdStage[],
   joining: { name: NodeName; seen: ObservedState; about: RunAbout },
 ): Promise<Outcome<ObservedState>> {
   const { name, seen, about } = joining
   // With the record, the same command goes to the alarm after an interruption, and does not replace the member again.
   const intent = { ...about.intent, ...(isCorrupt(seen) && { stays: true as const }) }
-  const joined = await runJoin(session, options, playbook, { ...joining, about: { ...about, intent } })
+  const joined = await runJoin(session, options, stages, { ...joining, about: { ...about, intent } })
   if (!isCorrupt(seen) && !isCorrupt(joined.seen)) return joined
   const integrity = compareHashes(await readHashes(session, joined.seen))
   const isEqual = integrity.verdict === 'equal'
   // The operation ends in both cases, because its record would block the next repair.
-  const ended = await runJoin(session, options, { ...playbook, stages: isEqual ? [disarmed] : [] }, joining)
+  const ended = await runJoin(session, options, isEqual ? [disarmed] : [], joining)
   const message = `${name} was replaced, but the alarm CORRUPT stays: ${integrity.message}`
   refuse(session, isEqual ? [] : integrityProblems(integrity, message))
   return ended

@@ -30,6 +30,7 @@ import { checkRemaining, replaceAndDisarm } from './repair.ts'
 import { addressProblem, canonicalAddress } from '../../inventory/address.ts'
 import { byHand, toBeFeared } from '../../preflight/pending-cleanup.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { replacementStages } from './recorded.ts'
 
 export interface ReplaceOptions extends OperationOptions {
   with?: string
@@ -93,10 +94,8 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
     },
     snapshot: { of: amongMembers(session, name, seen), without: name },
     editInventory: async (keep) => ({ cluster: moved((await editMoves(session, moves, () => keep())).cluster, moves) }),
-    run: async (edited, about) => {
-      const { memberReplace: playbook } = await import('../../../playbooks/member-add.ts')
-      return replaceAndDisarm(edited, options, playbook({ id: String(record.args['id']) }), { name, seen, about })
-    },
+    run: async (edited, about) =>
+      replaceAndDisarm(edited, options, await replacementStages(record), { name, seen, about }),
     report: async (edited) => {
       warnOfOldHost(edited, moves, seen)
       tellEndpoints(emit, edited.cluster)

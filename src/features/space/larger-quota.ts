@@ -45,10 +45,14 @@ export async function offerLargerQuota(session: Session, full: readonly Database
   const byHand = `set ${setting} in the settings of the inventory to ${larger ?? 'more than the 8GiB that etcd recommends'}`
   if (larger !== undefined) {
     await confirm(`raise the quota to ${larger} in the inventory and restart the members`)
-    // The user has just agreed to this edit.
-    const agreed = { ...session, ask: { ...ask, confirm: () => Promise.resolve(true) } }
     const edit = (source: string): Edited => withQuota(source, full, larger)
-    const edited = await changeInventoryFile(agreed, { edit, toMake: [byHand], outdated: [], leadsTo: hasRoom })
+    const edited = await changeInventoryFile(session, {
+      edit,
+      toMake: [byHand],
+      outdated: [],
+      leadsTo: hasRoom,
+      isConfirmed: true,
+    })
     if (edited.kind === 'edited') return edited.cluster
   }
   throw refusal(`${byHand}, and run the same command again`)

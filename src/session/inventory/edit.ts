@@ -30,6 +30,8 @@ export interface FileEdit {
   outdated: readonly string[]
   /** Checks the cluster that the edited file describes. */
   leadsTo(cluster: Cluster): boolean
+  /** The user has agreed to the edit already, so it is only shown. */
+  isConfirmed?: boolean
   /** Called after the user has agreed, before the file is written. */
   beforeWriting?(replaced: ReplacedLines): Promise<void>
 }
@@ -65,7 +67,7 @@ export async function changeInventoryFile(
     return { kind: 'computed' }
   }
   emit({ type: 'note', message: `edit ${file}`, diff: unifiedDiff(file, decodeText(before, path), edited.text) })
-  if (!(await ask.confirm(`Edit ${file} as shown?`, '--yes'))) throw notConfirmed()
+  if (change.isConfirmed !== true && !(await ask.confirm(`Edit ${file} as shown?`, '--yes'))) throw notConfirmed()
   await change.beforeWriting?.(replacedLines(decodeText(before, path), edited.text))
   if (!readFileSync(path).equals(before))
     throw new DeployError({

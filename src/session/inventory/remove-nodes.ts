@@ -13,6 +13,7 @@ export async function removeFromInventory(
   session: Editing,
   nodes: readonly Node[],
   beforeWriting: (replaced: ReplacedLines) => Promise<void>,
+  { isConfirmed = false } = {},
 ): Promise<'edited' | 'computed'> {
   const { deliveries = [] } = session.cluster
   const isRemoved = ({ machine }: Delivery): boolean => nodes.some(({ name }) => name === machine.name)
@@ -40,6 +41,7 @@ export async function removeFromInventory(
       ...sans,
     ]),
     leadsTo: (cluster) => meaning(cluster) === wanted,
+    isConfirmed,
     beforeWriting,
   })
   return kind

@@ -46,8 +46,6 @@ export async function refuseLiveRun(session: Session): Promise<void> {
 /** Writes the record, and deletes the nodes of dead hosts from the inventory. The locks prove that no other run has begun during the questions. */
 export function withoutGoneNodes(whole: Session, { session, gone }: Situation): Pick<Plan, 'editInventory'> {
   const { cluster } = session
-  // The user has confirmed that these hosts are gone.
-  const ask = { ...whole.ask, confirm: () => Promise.resolve(true) }
   const dead = whole.cluster.nodes.filter((node) => isAmong(gone, node))
   const open = { message: `${cluster.file} still has ${namesOf(dead).join(', ')}`, next: 'edit it, then:' }
   return {
@@ -55,7 +53,7 @@ export function withoutGoneNodes(whole: Session, { session, gone }: Situation): 
       withLocks(session, async () => {
         const isEdited =
           dead.length === 0 ||
-          (await removeFromInventory({ ...whole, ask }, dead, (edit) => keep({ edit }))) === 'edited'
+          (await removeFromInventory(whole, dead, (edit) => keep({ edit }), { isConfirmed: true })) === 'edited'
         await keep()
         return isEdited ? { cluster } : { cluster, open }
       }),
