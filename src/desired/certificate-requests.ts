@@ -1,5 +1,5 @@
 import { isLoopback, isWildcard, listensOf } from '../etcd/urls.ts'
-import { allowedByAll } from '../etcd/allowed-names.ts'
+import { allowedByAll } from '../etcd/settings/allowed-names.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { isAddress } from '../inventory/address.ts'
 import type { Cluster, Endpoints, Node } from '../inventory/model.ts'

@@ -2,7 +2,7 @@ import type { Change, Stage, Step } from '../engine/playbook.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import type { FileWant } from './file.ts'
 import type { ObservedState, ReachedHost } from '../observe/state.ts'
-import type { SnapshotStatus } from '../etcd/snapshot-status.ts'
+import type { SnapshotStatus } from '../etcd/snapshot/snapshot-status.ts'
 import type { Formation } from './formation.ts'
 
 /** The desired state of all hosts, computed from the inventory, `pki/` and the formation of the cluster. */

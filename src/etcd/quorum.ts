@@ -1,4 +1,4 @@
-import { atLeast } from './versions.ts'
+import { atLeast } from './releases/versions.ts'
 
 /** Returns the number of votes that a majority needs. Unreachable voters count too. */
 export function quorumOf(voters: number): number {

@@ -1,5 +1,5 @@
-import { checkSettings } from '../etcd/settings.ts'
-import { checkVersion } from '../etcd/versions.ts'
+import { checkSettings } from '../etcd/settings/settings.ts'
+import { checkVersion } from '../etcd/releases/versions.ts'
 import { canonicalAddress } from './address.ts'
 import type {
   BackupOptions,

@@ -1,6 +1,6 @@
 import { listenersOf } from '../etcd/listeners.ts'
-import { checkSettings } from '../etcd/settings.ts'
-import { checkVersion } from '../etcd/versions.ts'
+import { checkSettings } from '../etcd/settings/settings.ts'
+import { checkVersion } from '../etcd/releases/versions.ts'
 import type { Inventory } from './define.ts'
 import type { Problem } from './describe.ts'
 import { endpoint } from './endpoint.ts'

@@ -10,7 +10,7 @@ import { pathProblems } from './paths/path-rules.ts'
 import type { Partly } from './partly.ts'
 import { settingsProblems } from './settings-rules.ts'
 import { transportProblems } from './transport-rules.ts'
-import { atLeast, checkVersion, parseVersion } from '../etcd/versions.ts'
+import { atLeast, checkVersion, parseVersion } from '../etcd/releases/versions.ts'
 
 export interface Verdict {
   problems: Problem[]

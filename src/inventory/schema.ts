@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { Settings } from '../etcd/settings.ts'
+import type { Settings } from '../etcd/settings/settings.ts'
 import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './address.ts'
 import { intervalS, timeoutProblem } from './duration.ts'
 import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'

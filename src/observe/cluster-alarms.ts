@@ -1,5 +1,5 @@
 import type { Alarm } from '../etcd/etcdctl-output.ts'
-import { sudoEtcdctl } from '../etcd/sudo-etcdctl.ts'
+import { sudoEtcdctl } from '../etcd/service/sudo-etcdctl.ts'
 import type { Cluster } from '../inventory/model.ts'
 
 export interface AlarmedMember {

@@ -1,6 +1,6 @@
 import { listeningAt } from '../etcd/listening.ts'
 import { placeIn } from '../etcd/urls.ts'
-import { envValues } from '../etcd/env-file.ts'
+import { envValues } from '../etcd/settings/env-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { canonicalAddress } from '../inventory/address.ts'
 import type { Cluster, Endpoints } from '../inventory/model.ts'

@@ -1,5 +1,5 @@
 import { failuresSurvived, type Health, type Voter } from '../etcd/quorum.ts'
-import { envValues } from '../etcd/env-file.ts'
+import { envValues } from '../etcd/settings/env-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { outsideClientUrls } from '../etcd/urls.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'

@@ -1,4 +1,4 @@
-import { envValues } from '../etcd/env-file.ts'
+import { envValues } from '../etcd/settings/env-file.ts'
 import { hasMemberData } from './member-data.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { Cluster, HostCluster } from '../inventory/model.ts'

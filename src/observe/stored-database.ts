@@ -1,4 +1,4 @@
-import { envValues } from '../etcd/env-file.ts'
+import { envValues } from '../etcd/settings/env-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { isAtQuota, notableBytes, quotaOf } from '../etcd/quota.ts'
 import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'

@@ -1,6 +1,6 @@
 import type { Headline } from '../base/errors.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
-import { refuseStep } from '../etcd/upgrade-rules.ts'
+import { refuseStep } from '../etcd/releases/upgrade-rules.ts'
 import { formerPeerUrl, peerUrl } from '../etcd/urls.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'

@@ -1,7 +1,7 @@
 import type { Headline } from '../base/errors.ts'
 import { openLocalhostProblems } from '../desired/open-localhost.ts'
 import { layoutOf } from '../etcd/layout.ts'
-import { unitChecksum } from '../etcd/member-env.ts'
+import { unitChecksum } from '../etcd/settings/member-env.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { newerFiles, newerText } from '../observe/newer-files.ts'

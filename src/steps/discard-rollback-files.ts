@@ -1,4 +1,4 @@
-import { envValues } from '../etcd/env-file.ts'
+import { envValues } from '../etcd/settings/env-file.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { shellFile } from '../base/shell-file.ts'
 import { isHealthy } from '../observe/members.ts'

@@ -6,7 +6,7 @@ import { isHealthy, memberOfNode, withPeerUrl, memberList } from '../../observe/
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { DesiredState, EtcdStep, DesiredMember, EtcdChange } from '../../desired/state.ts'
 import { shellFile } from '../../base/shell-file.ts'
-import { envValues } from '../../etcd/env-file.ts'
+import { envValues } from '../../etcd/settings/env-file.ts'
 import { DeployError } from '../../base/errors.ts'
 import { restartStep, whereItDiffers } from '../../steps/rolling-restart.ts'
 

@@ -1,5 +1,5 @@
 import { starterText } from '../../etcd/found-member.ts'
-import { atLeast } from '../../etcd/versions.ts'
+import { atLeast } from '../../etcd/releases/versions.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
 import { caKeyOf } from '../../observe/found/access.ts'
 import { v2Sentence } from '../../observe/v2-keys.ts'

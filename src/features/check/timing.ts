@@ -1,4 +1,4 @@
-import { timingOf } from '../../etcd/setting-rules.ts'
+import { timingOf } from '../../etcd/settings/setting-rules.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { editInventory, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
 import { valueOf, whereWritten } from '../../inventory/source/find-value.ts'

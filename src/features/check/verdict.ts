@@ -1,6 +1,6 @@
 import type { Problem } from '../../engine/problem.ts'
 import { quotaOf } from '../../etcd/quota.ts'
-import { timingOf } from '../../etcd/setting-rules.ts'
+import { timingOf } from '../../etcd/settings/setting-rules.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import { offsetsOf } from '../../observe/clock-offsets.ts'
 import type { Hardware } from '../../observe/disk/hardware.ts'

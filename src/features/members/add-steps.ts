@@ -1,6 +1,6 @@
 import { nextWave } from '../../engine/plan.ts'
 import { outsideClientUrls, peerUrl } from '../../etcd/urls.ts'
-import { minorSeries } from '../../etcd/versions.ts'
+import { minorSeries } from '../../etcd/releases/versions.ts'
 import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'

@@ -1,5 +1,5 @@
 import { nearlyFull, quotaOf } from '../../etcd/quota.ts'
-import { timingOf } from '../../etcd/setting-rules.ts'
+import { timingOf } from '../../etcd/settings/setting-rules.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { limitsMs } from '../../observe/disk/latency.ts'
 import { bytesText } from '../../ui/units.ts'

@@ -1,4 +1,4 @@
-import { compareVersions } from '../../etcd/versions.ts'
+import { compareVersions } from '../../etcd/releases/versions.ts'
 import { pushedVersion } from '../../observe/pushed-version.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import type { SnapshotFacts } from '../backups/restore/snapshot-fits.ts'

@@ -9,7 +9,7 @@ import {
   snapshotStatus,
   snapshotToRestore,
   type SnapshotToRestore,
-} from '../../etcd/snapshot-status.ts'
+} from '../../etcd/snapshot/snapshot-status.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { isRead } from '../backups/restore/snapshot-fits.ts'

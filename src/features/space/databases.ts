@@ -1,5 +1,5 @@
 import { isAtQuota, nearlyFull, notableBytes, quotaOf } from '../../etcd/quota.ts'
-import { atLeast } from '../../etcd/versions.ts'
+import { atLeast } from '../../etcd/releases/versions.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import { isHealthy, turnOf } from '../../observe/members.ts'

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { snapshotStatus } from '../../etcd/snapshot-status.ts'
+import { snapshotStatus } from '../../etcd/snapshot/snapshot-status.ts'
 import { fetchBackup } from '../backups/stored/fetch-backup.ts'
 import type { BackupJson } from '../backups/stored/read-backups.ts'
 import type { Session } from '../../session/session.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { putFiles, textFile, type FileWant } from '../../desired/file.ts'
 import type { DesiredMember, EtcdStep } from '../../desired/state.ts'
-import { envValues } from '../../etcd/env-file.ts'
+import { envValues } from '../../etcd/settings/env-file.ts'
 import { quotaOf } from '../../etcd/quota.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { reachedHosts, type ReachedHost } from '../../observe/state.ts'

@@ -1,4 +1,4 @@
-import { atLeast } from '../../etcd/versions.ts'
+import { atLeast } from '../../etcd/releases/versions.ts'
 import { isConnectedTo } from '../../observe/network/peer-connections.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { BrokenLink, MemberStatus } from './model.ts'

@@ -1,6 +1,6 @@
 import type { EndpointStatus, MemberEntry } from '../../etcd/etcdctl-output.ts'
 import type { MemberMetrics } from '../../etcd/metrics.ts'
-import { diagnose, type Diagnosis } from '../../etcd/diagnosis.ts'
+import { diagnose, type Diagnosis } from '../../etcd/service/diagnosis.ts'
 import { clientUrls } from '../../etcd/urls.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { targetProblems } from '../../observe/identity.ts'

@@ -1,6 +1,6 @@
 import type { UpgradePath } from './upgrade-path.ts'
-import { defaultOf, flagIn } from '../../etcd/flag-defaults.ts'
-import { flags } from '../../etcd/flags.ts'
+import { defaultOf, flagIn } from '../../etcd/settings/flag-defaults.ts'
+import { flags } from '../../etcd/settings/flags.ts'
 import type { Cluster } from '../../inventory/model.ts'
 
 /** One line for each default that changes on this way, unless the inventory of the new release has the setting for every node. */

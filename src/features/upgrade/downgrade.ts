@@ -1,6 +1,6 @@
 import type { EtcdStage, EtcdStep } from '../../desired/state.ts'
 import type { EndpointStatus } from '../../etcd/etcdctl-output.ts'
-import { atLeast, minorSeries, sameSeries } from '../../etcd/versions.ts'
+import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { reached, reachedHosts, withHost, type ObservedState, type ReachedHost } from '../../observe/state.ts'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { parseVersion, sameSeries } from '../../etcd/versions.ts'
+import { parseVersion, sameSeries } from '../../etcd/releases/versions.ts'
 import { pathText } from '../../inventory/describe.ts'
 import { readInventory } from '../../inventory/load.ts'
 import type { Cluster } from '../../inventory/model.ts'

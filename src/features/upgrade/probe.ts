@@ -1,6 +1,6 @@
 import type { ProbeOutput } from '../../engine/playbook.ts'
 import { layoutOf } from '../../etcd/layout.ts'
-import { minorSeries } from '../../etcd/versions.ts'
+import { minorSeries } from '../../etcd/releases/versions.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import type { ParsedProbe } from '../../observe/probe/parsed.ts'

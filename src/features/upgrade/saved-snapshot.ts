@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { snapshotStatus } from '../../etcd/snapshot-status.ts'
-import { atLeast, minorSeries, sameSeries } from '../../etcd/versions.ts'
+import { snapshotStatus } from '../../etcd/snapshot/snapshot-status.ts'
+import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
 import type { UpgradePath } from './upgrade-path.ts'
 import type { Session } from '../../session/session.ts'
 

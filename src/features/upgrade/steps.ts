@@ -1,6 +1,6 @@
 import { quorumOf } from '../../etcd/quorum.ts'
 import { layoutOf } from '../../etcd/layout.ts'
-import { atLeast, minorSeries, sameSeries } from '../../etcd/versions.ts'
+import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { pushed } from '../../steps/binaries.ts'
 import { isHealthy, memberHost, voters } from '../../observe/members.ts'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { flags, hasFlag, type Flag } from '../../etcd/flags.ts'
-import { gateEntries } from '../../etcd/setting-values.ts'
+import { flags, hasFlag, type Flag } from '../../etcd/settings/flags.ts'
+import { gateEntries } from '../../etcd/settings/setting-values.ts'
 import type { InventoryEdit } from '../../inventory/source/edit.ts'
 
 type Values = Readonly<Record<string, unknown>>

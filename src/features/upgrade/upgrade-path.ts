@@ -1,6 +1,6 @@
 import type { OperationRecord } from '../../engine/operation.ts'
-import { needsDowngrade, needsFreshSnapshots } from '../../etcd/upgrade-rules.ts'
-import { compareVersions, sameSeries } from '../../etcd/versions.ts'
+import { needsDowngrade, needsFreshSnapshots } from '../../etcd/releases/upgrade-rules.ts'
+import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
 import { pushedVersion } from '../../observe/pushed-version.ts'

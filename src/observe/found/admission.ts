@@ -1,4 +1,4 @@
-import { atLeast } from '../../etcd/versions.ts'
+import { atLeast } from '../../etcd/releases/versions.ts'
 import { signedBy, type Certificate } from '../../pki/certificate.ts'
 import { namesHost } from '../../pki/names-host.ts'
 import { readCrl } from '../../pki/read-crl.ts'

@@ -1,4 +1,4 @@
-import { envName } from '../../etcd/env-line.ts'
+import { envName } from '../../etcd/settings/env-line.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { heldData } from './held-data.ts'

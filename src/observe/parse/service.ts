@@ -1,4 +1,4 @@
-import { variablesOf } from '../../etcd/unit-lines.ts'
+import { variablesOf } from '../../etcd/service/unit-lines.ts'
 import { isForEtcd } from '../service-environment.ts'
 import type { AddedToService, ProcessSeen, TextSeen, UnitSeen } from '../state.ts'
 

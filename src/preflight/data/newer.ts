@@ -1,7 +1,7 @@
 import { quorumOf } from '../../etcd/quorum.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { layoutOf } from '../../etcd/layout.ts'
-import { atLeast } from '../../etcd/versions.ts'
+import { atLeast } from '../../etcd/releases/versions.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import { hasMemberData } from '../../observe/member-data.ts'

@@ -1,7 +1,7 @@
 import type { Problem } from '../../engine/problem.ts'
 import { DeployError } from '../../base/errors.ts'
 import { advisoriesOf } from './advisories.ts'
-import { compareVersions, sameSeries } from '../../etcd/versions.ts'
+import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 
 /** Warns once about each wanted or running release that has advisories. */

@@ -1,6 +1,6 @@
 import type { ErrorFacts } from '../../base/errors.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
-import { diagnose, type Diagnosis } from '../../etcd/diagnosis.ts'
+import { diagnose, type Diagnosis } from '../../etcd/service/diagnosis.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import { addressOf } from '../../observe/network/peer-connections.ts'
 

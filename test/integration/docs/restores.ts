@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
+import { snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
 import type { BackupsJson } from '../../../src/features/backups/list.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { sshCommand } from '../../lab/ssh.ts'

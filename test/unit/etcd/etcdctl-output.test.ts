@@ -8,7 +8,7 @@ import {
   parseHashKv,
   parseMemberList,
 } from '../../../src/etcd/etcdctl-output.ts'
-import { atLeast } from '../../../src/etcd/versions.ts'
+import { atLeast } from '../../../src/etcd/releases/versions.ts'
 import { output, recordedVersions, recording } from './recordings.ts'
 
 test('there are recordings of every minor version from 3.3 to 3.7', () => {

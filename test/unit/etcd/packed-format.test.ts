@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { packedFormat } from '../../../src/etcd/packed-format.ts'
+import { packedFormat } from '../../../src/etcd/snapshot/packed-format.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'packed-'))
 writeFileSync(join(folder, 's.db'), 'a snapshot')

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { flags } from '../../../src/etcd/flags.ts'
-import { checkSettings, type Settings } from '../../../src/etcd/settings.ts'
+import { flags } from '../../../src/etcd/settings/flags.ts'
+import { checkSettings, type Settings } from '../../../src/etcd/settings/settings.ts'
 
 describe('values are converted to etcd’s own form', () => {
   test.each([

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
-import { servedRevision, snapshotStatus } from '../../../src/etcd/snapshot-status.ts'
+import { servedRevision, snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
 import { toldBy } from '../cli/local-hosts.ts'
 import { databaseFile, keyValue, revisionKey, sealed } from './bbolt-file.ts'
 

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { snapshotSummer } from '../../../src/etcd/snapshot-sum.ts'
+import { snapshotSummer } from '../../../src/etcd/snapshot/snapshot-sum.ts'
 
 /** A snapshot as etcd sends it: pages, then the checksum. */
 function snapshot(pages: number): Buffer {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { byteCount, durationMs } from '../../../src/etcd/units.ts'
+import { byteCount, durationMs } from '../../../src/etcd/settings/units.ts'
 
 describe('durations in Go’s form', () => {
   test.each([

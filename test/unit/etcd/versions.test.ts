@@ -7,7 +7,7 @@ import {
   parseVersion,
   releaseAdvice,
   sharesPortSafely,
-} from '../../../src/etcd/versions.ts'
+} from '../../../src/etcd/releases/versions.ts'
 
 describe('exact versions', () => {
   test.each([

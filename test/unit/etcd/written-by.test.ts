@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { etcdctlWrapper } from '../../../src/etcd/etcdctl-wrapper.ts'
-import { memberEnv } from '../../../src/etcd/member-env.ts'
-import { unitText } from '../../../src/etcd/unit.ts'
-import { namingWriter, thisWriter, writerOf } from '../../../src/etcd/written-by.ts'
+import { etcdctlWrapper } from '../../../src/etcd/service/etcdctl-wrapper.ts'
+import { memberEnv } from '../../../src/etcd/settings/member-env.ts'
+import { unitText } from '../../../src/etcd/service/unit.ts'
+import { namingWriter, thisWriter, writerOf } from '../../../src/etcd/service/written-by.ts'
 import { cluster } from '../observe/samples.ts'
 import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { proxyVariables } from '../../../src/etcd/proxies.ts'
+import { proxyVariables } from '../../../src/etcd/settings/proxies.ts'
 import { shellFile } from '../../../src/base/shell-file.ts'
 
 test('etcdctl ignores every proxy variable that the unit removes for etcd', () => {

@@ -1,6 +1,6 @@
-import { defaultOf, flagIn } from '../../../etcd/flag-defaults.ts'
+import { defaultOf, flagIn } from '../../../etcd/settings/flag-defaults.ts'
 import { socketsIn } from '../../../etcd/listening.ts'
-import { durationMs } from '../../../etcd/units.ts'
+import { durationMs } from '../../../etcd/settings/units.ts'
 import { placeIn, placeText } from '../../../etcd/urls.ts'
 import { demandsCertificate, type Port } from '../../../observe/found/admission.ts'
 import { clientCommonNames } from '../../../observe/found/config-file.ts'

@@ -1,6 +1,6 @@
 import { leafNames } from '../../../desired/certificate-requests.ts'
-import { memberEnv } from '../../../etcd/member-env.ts'
-import { proxyVariables } from '../../../etcd/proxies.ts'
+import { memberEnv } from '../../../etcd/settings/member-env.ts'
+import { proxyVariables } from '../../../etcd/settings/proxies.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
 import { chainOf, revokedAt, trustedAt, type Port } from '../../../observe/found/admission.ts'

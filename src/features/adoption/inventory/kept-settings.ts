@@ -1,7 +1,7 @@
 import { basename, resolve } from 'node:path/posix'
-import { defaultOf, flagIn } from '../../../etcd/flag-defaults.ts'
-import type { Flag } from '../../../etcd/flags.ts'
-import { hiddenBy } from '../../../etcd/sandbox.ts'
+import { defaultOf, flagIn } from '../../../etcd/settings/flag-defaults.ts'
+import type { Flag } from '../../../etcd/settings/flags.ts'
+import { hiddenBy } from '../../../etcd/service/sandbox.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { flagEffect } from '../differences/effects.ts'
 

@@ -1,4 +1,4 @@
-import { defaultOf } from '../../../etcd/flag-defaults.ts'
+import { defaultOf } from '../../../etcd/settings/flag-defaults.ts'
 import { listeningAt, socketsIn } from '../../../etcd/listening.ts'
 import { isLoopback, listensOf, placeIn } from '../../../etcd/urls.ts'
 import { addressProblem, canonicalAddress } from '../../../inventory/address.ts'

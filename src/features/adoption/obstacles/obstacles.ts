@@ -1,6 +1,6 @@
 import { hostObstacles } from './host-obstacles.ts'
 import { socketsIn } from '../../../etcd/listening.ts'
-import { atLeast } from '../../../etcd/versions.ts'
+import { atLeast } from '../../../etcd/releases/versions.ts'
 import { caKeyOf, clientCertificates } from '../../../observe/found/access.ts'
 import { logsInByCertificate } from '../../../observe/found/admission.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'

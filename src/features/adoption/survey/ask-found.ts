@@ -1,7 +1,7 @@
 import { hostOf } from '../../../engine/observe.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { runScript } from '../../../engine/run-script.ts'
-import { atLeast } from '../../../etcd/versions.ts'
+import { atLeast } from '../../../etcd/releases/versions.ts'
 import type { Connection } from '../../../host/host.ts'
 import { asMember } from '../../../observe/found/as-member.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'

@@ -3,7 +3,7 @@ import type { Cluster, HostCluster, Node } from '../../../inventory/model.ts'
 import { copyPaths } from '../../../inventory/backup-rules.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
-import { managedHeader } from '../../../etcd/unit.ts'
+import { managedHeader } from '../../../etcd/service/unit.ts'
 import { outsideClientUrls, localClientUrl } from '../../../etcd/urls.ts'
 import { jobLayoutOf } from './layout.ts'
 

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 
-import type { StoredRevision } from '../../../etcd/snapshot-contents.ts'
+import type { StoredRevision } from '../../../etcd/snapshot/snapshot-contents.ts'
 
 /** A checksum of the keys that exist and their values. Unlike etcd's hashes, it does not depend on how far a member has compacted. */
 export class LiveSum {

@@ -1,7 +1,7 @@
 import { refusal, type Problem } from '../../../engine/problem.ts'
 import { DeployError } from '../../../base/errors.ts'
-import type { SnapshotToRestore } from '../../../etcd/snapshot-status.ts'
-import { compareVersions, minorSeries } from '../../../etcd/versions.ts'
+import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
+import { compareVersions, minorSeries } from '../../../etcd/releases/versions.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { mebibytes, quotaBelow } from '../../../preflight/quota.ts'
 

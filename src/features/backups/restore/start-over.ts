@@ -1,11 +1,11 @@
 import { rmSync } from 'node:fs'
 
 import { refuse } from '../../../engine/refuse.ts'
-import { envValues } from '../../../etcd/env-file.ts'
+import { envValues } from '../../../etcd/settings/env-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { idsOfNewCluster } from '../../../etcd/member-ids.ts'
 import { leastRaise } from './amounts.ts'
-import { servedRevision, snapshotStatus } from '../../../etcd/snapshot-status.ts'
+import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { initialCluster, peerUrl } from '../../../etcd/urls.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { seeHosts } from '../../../observe/hosts.ts'

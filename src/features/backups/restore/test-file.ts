@@ -3,7 +3,7 @@ import { appendFileSync, chmodSync, copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { DeployError, refusedError } from '../../../base/errors.ts'
-import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot-status.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { isHealthy, isLeader } from '../../../observe/members.ts'
 import { reachedHosts } from '../../../observe/state.ts'

@@ -5,7 +5,7 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { checkHostIsFree } from '../../../preflight/foreign-host.ts'
 import { hasMemberData } from '../../../observe/member-data.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import type { SnapshotStatus } from '../../../etcd/snapshot-status.ts'
+import type { SnapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { startOver } from '../restore/form.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 
 import { usageError } from '../../../base/errors.ts'
-import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot-status.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import { unpackedSnapshot } from './unpack.ts'
 
 /** A snapshot on the controller. */

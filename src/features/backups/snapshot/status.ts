@@ -1,5 +1,5 @@
 import { exitCode, type ExitCode } from '../../../base/errors.ts'
-import { snapshotStatus, type SnapshotStatus } from '../../../etcd/snapshot-status.ts'
+import { snapshotStatus, type SnapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { cleanLine } from '../../../ui/text.ts'
 import { bytesText, countText } from '../../../ui/units.ts'
 import { toExitCode } from '../../../session/print-error.ts'

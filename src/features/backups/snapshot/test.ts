@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
-import { snapshotToRestore } from '../../../etcd/snapshot-status.ts'
+import { snapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import { seeHosts } from '../../../observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { tellV2Keys } from '../../../observe/v2-keys.ts'

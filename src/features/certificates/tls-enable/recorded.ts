@@ -1,6 +1,6 @@
 import type { OperationRecord } from '../../../engine/operation.ts'
 import { isHttps, enablingTls } from './tls-stages.ts'
-import { envValues } from '../../../etcd/env-file.ts'
+import { envValues } from '../../../etcd/settings/env-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { ObservedState, ReachedHost } from '../../../observe/state.ts'

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path'
 
 import { exitCode, usageError, DeployError, type ExitCode } from '../../../base/errors.ts'
 import { clientUrls } from '../../../etcd/urls.ts'
-import { atLeast } from '../../../etcd/versions.ts'
+import { atLeast } from '../../../etcd/releases/versions.ts'
 import { nodeEntry } from '../../../inventory/source/node-entry.ts'
 import { needStore, withLocalSession, type LocalSession } from '../../../session/local-session.ts'
 import { clientSettings, type ClientAccess, type Program } from './client-settings.ts'

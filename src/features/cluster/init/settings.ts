@@ -1,5 +1,5 @@
-import { flags, hasFlag } from '../../../etcd/flags.ts'
-import type { Settings } from '../../../etcd/settings.ts'
+import { flags, hasFlag } from '../../../etcd/settings/flags.ts'
+import type { Settings } from '../../../etcd/settings/settings.ts'
 
 /** By default, etcd keeps all history and never compares the data of its members. The second check runs after each compaction. */
 export function initialSettings(version: string): Settings {

@@ -1,9 +1,9 @@
-import type { Cluster, Node } from '../inventory/model.ts'
-import { layoutOf } from './layout.ts'
-import { proxyVariables } from './proxies.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { layoutOf } from '../layout.ts'
+import { proxyVariables } from '../settings/proxies.ts'
 import { managedHeader } from './unit.ts'
-import { outsideClientUrls, localClientUrl } from './urls.ts'
-import { minorSeries } from './versions.ts'
+import { outsideClientUrls, localClientUrl } from '../urls.ts'
+import { minorSeries } from '../releases/versions.ts'
 
 /**
  * Returns the script `etcdctl` for users on the host. It adds endpoints and the admin's certificate, unless the user sets them. It checks

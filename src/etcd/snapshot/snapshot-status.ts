@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
-import { usageError, DeployError, exitCode } from '../base/errors.ts'
+import { usageError, DeployError, exitCode } from '../../base/errors.ts'
 import { BrokenDatabase } from './bbolt-bytes.ts'
 import { packedFormat, packedStartBytes } from './packed-format.ts'
 import { compactedRevision, snapshotContents, type OnRevision, type SnapshotContents } from './snapshot-contents.ts'

@@ -1,4 +1,4 @@
-import type { Node } from '../inventory/model.ts'
+import type { Node } from '../../inventory/model.ts'
 
 export const allowedNameFlags = [
   'peer-cert-allowed-cn',

@@ -1,5 +1,5 @@
 import { flags, hasFlag, type Flag, type FlagName } from './flags.ts'
-import { atLeast } from './versions.ts'
+import { atLeast } from '../releases/versions.ts'
 
 /** The value that a release uses if a flag is not set, in etcd's own form. Undefined if it is empty, or if the release lacks the flag. */
 export function defaultOf(name: string, version: string): string | undefined {

@@ -1,11 +1,11 @@
-import type { Architecture, Cluster, HostCluster, Node } from '../inventory/model.ts'
-import { checksumOf } from './deployed-unit.ts'
-import { layoutOf, walDirOf } from './layout.ts'
-import { clientUrls, initialCluster, listenClientUrls, listenPeerUrls, peerUrl } from './urls.ts'
+import type { Architecture, Cluster, HostCluster, Node } from '../../inventory/model.ts'
+import { checksumOf } from '../service/deployed-unit.ts'
+import { layoutOf, walDirOf } from '../layout.ts'
+import { clientUrls, initialCluster, listenClientUrls, listenPeerUrls, peerUrl } from '../urls.ts'
 import { envFileLine, envName } from './settings.ts'
-import { managedHeader } from './unit.ts'
-import { minorSeries, sharesPortSafely } from './versions.ts'
-import { namingWriter } from './written-by.ts'
+import { managedHeader } from '../service/unit.ts'
+import { minorSeries, sharesPortSafely } from '../releases/versions.ts'
+import { namingWriter } from '../service/written-by.ts'
 
 export interface MemberEnv {
   /** The EnvironmentFile. */

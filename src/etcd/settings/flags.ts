@@ -1,4 +1,4 @@
-import { atLeast, compareVersions, minorSeries } from './versions.ts'
+import { atLeast, compareVersions, minorSeries } from '../releases/versions.ts'
 
 /** A flag of the etcd server, for all minor versions from 3.3 to 3.7. */
 export interface Flag {

@@ -1,4 +1,4 @@
-import { atLeast } from './versions.ts'
+import { atLeast } from '../releases/versions.ts'
 
 /** Returns the valid names for `cipher-suites`: those of Go's crypto/tls, and two short ones of etcd. */
 export function cipherSuitesOf(version: string): readonly string[] {
