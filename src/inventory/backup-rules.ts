@@ -1,6 +1,7 @@
 import type { Inventory } from './define.ts'
 import { pathText, type Problem } from './describe.ts'
 import type { Partly } from './partly.ts'
+import { copyPaths } from './paths/copy-paths.ts'
 import { canonicalPath, isWithin } from './paths/host-path.ts'
 import { defaultPaths, pathOptions } from './paths/path-presets.ts'
 
@@ -35,13 +36,5 @@ export function backupWarnings({ backup, nodes = {} }: Partly<Inventory>): strin
     return hidden === undefined
       ? []
       : `backup.copyWith: the sandbox of the job hides ${hidden} of the host, and so ${path}: use another directory, such as one in /mnt`
-  })
-}
-
-/** The absolute paths in the words of `copyWith`. For a path with `{name}`, its directory. */
-export function copyPaths(words: readonly string[]): string[] {
-  return words.flatMap((word) => {
-    const [, whole, directory] = /^(?:[\w-]+=)?(?:(\/[\w./+@-]*)$|(\/[\w./+@-]*)\/[^/]*\{name\})/.exec(word) ?? []
-    return whole ?? directory ?? []
   })
 }

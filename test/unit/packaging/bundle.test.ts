@@ -40,6 +40,12 @@ test('every chunk imports only other chunks and what Node.js has', () => {
   expect(imported.filter((id) => !isBuiltin(id))).toEqual([])
 })
 
+test('the chunk that every command loads, also --help, has no other package than commander', () => {
+  const [chunk = ''] = globSync('dist/bundle/chunks/program-*.js', { cwd: installed })
+  const packages = readFileSync(join(installed, chunk), 'utf8').matchAll(/^\/\/ .*node_modules\/([^/]+)/gm)
+  expect(new Set([...packages].map(([, name]) => name))).toEqual(new Set(['commander']))
+})
+
 test('no chunk uses __dirname, which only CommonJS modules have', () => {
   const files = globSync('dist/bundle/**/*.js', { cwd: installed })
   expect(files.filter((file) => /\b__dirname\b/.test(readFileSync(join(installed, file), 'utf8')))).toEqual([])

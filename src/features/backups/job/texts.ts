@@ -1,6 +1,6 @@
 import { quote } from '../../../base/quote.ts'
 import type { Cluster, HostCluster, Node } from '../../../inventory/model.ts'
-import { copyPaths } from '../../../inventory/backup-rules.ts'
+import { copyPaths } from '../../../inventory/paths/copy-paths.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { managedHeader } from '../../../etcd/service/unit.ts'
