@@ -3,6 +3,11 @@ import type { Command } from '@commander-js/extra-typings'
 import type { RecordedOperation } from './operation/recorded.ts'
 import { useFeatureFiles, type FeatureFiles } from '../etcd/feature-files.ts'
 import { declareOperations, type OperationTraits } from '../engine/operation-traits.ts'
+import type { StatusSection } from './status-section.ts'
+import type { AfterRun } from './after-run.ts'
+import type { Cluster } from '../inventory/model.ts'
+import type { Problem } from '../engine/problem.ts'
+import type { Session } from './session.ts'
 
 /** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
 export interface Feature {
@@ -12,6 +17,12 @@ export interface Feature {
   operations?: Readonly<Record<string, OperationKind>>
   /** The files that the hosts of members get. */
   files?: FeatureFiles
+  /** Reads the hosts for warnings that only `plan` and `check` print, as they cost a round trip. */
+  advice?(session: Session): Promise<Problem[]>
+  /** Loads its sections of `status`. They appear in the order of the features. */
+  status?(): Promise<readonly StatusSection[]>
+  /** Loads its work on other machines. Returns undefined if this cluster needs none. */
+  afterRun?(cluster: Cluster): Promise<AfterRun | undefined>
 }
 
 export interface OperationKind extends OperationTraits {
@@ -35,4 +46,8 @@ export function features(): readonly Feature[] {
 
 export function operationKinds(): ReadonlyMap<string, OperationKind> {
   return new Map(features().flatMap(({ operations = {} }) => Object.entries(operations)))
+}
+
+export async function adviceOfFeatures(session: Session): Promise<Problem[]> {
+  return (await Promise.all(features().map(async (feature) => (await feature.advice?.(session)) ?? []))).flat()
 }

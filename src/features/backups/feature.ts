@@ -14,4 +14,6 @@ export const backups: Feature = {
     },
   },
   files: jobFiles,
+  advice: async (session) => (await import('./stored/backup-space.ts')).checkBackupSpace(session),
+  status: async () => [(await import('./status/section.ts')).backupsSection],
 }

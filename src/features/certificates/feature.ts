@@ -18,4 +18,5 @@ export const certificates: Feature = {
       load: async () => (await import('./tls-enable/recorded.ts')).recordedTlsEnable,
     },
   },
+  status: async () => [(await import('./status.ts')).certificatesSection],
 }

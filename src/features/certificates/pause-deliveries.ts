@@ -1,21 +1,15 @@
 import { refusedError, usageError } from '../../base/errors.ts'
 import { quoteFileName } from '../../base/quote.ts'
 import type { Cluster } from '../../inventory/model.ts'
-import type { CommonOptions } from '../../session/options.ts'
 import type { Session } from '../../session/session.ts'
-import { deliverIfAny } from '../clients/delivery/if-any.ts'
-
-export interface DeliveryOptions extends CommonOptions {
-  /** Machines of `deliver.to`, separated by commas, whose failed delivery does not hold up the operation. */
-  without?: string
-}
+import { afterRun, excusedMachines, type AfterRunOptions } from '../../session/after-run.ts'
 
 /** The stage after a pause locks out every client that lacks its files. So a failed delivery keeps the operation paused. */
 export class PauseDeliveries {
-  readonly #options: DeliveryOptions
+  readonly #options: AfterRunOptions
   #holding: readonly string[] = []
 
-  constructor(cluster: Cluster, options: DeliveryOptions) {
+  constructor(cluster: Cluster, options: AfterRunOptions) {
     const known = [...new Set(cluster.deliveries?.map(({ machine }) => machine.name))]
     const unknown = excusedMachines(options).find((name) => !known.includes(name))
     if (unknown !== undefined)
@@ -28,7 +22,7 @@ export class PauseDeliveries {
 
   /** Delivers before `--continue` or `--no-pause` passes a pause. */
   async mayPass(session: Session): Promise<boolean> {
-    const { failed } = await deliverIfAny(session, this.#options, 'nothing')
+    const { failed } = await afterRun(session, this.#options, 'nothing')
     this.#holding = failed.filter((name) => !excusedMachines(this.#options).includes(name))
     return !this.isHeld
   }
@@ -52,8 +46,4 @@ export class PauseDeliveries {
       ],
     })
   }
-}
-
-export function excusedMachines({ without }: DeliveryOptions): string[] {
-  return without?.split(',').map((name) => name.trim()) ?? []
 }

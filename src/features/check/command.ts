@@ -4,7 +4,6 @@ import { task } from '../../engine/task.ts'
 import { combineErrors, exitCode, type ExitCode } from '../../base/errors.ts'
 import { readHardware } from '../../observe/disk/hardware.ts'
 import { seeMembers } from '../../session/found/see-members.ts'
-import { checkBackupSpace } from '../backups/stored/backup-space.ts'
 import { unreachableHosts } from '../../session/hosts-provider.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
@@ -16,6 +15,7 @@ import { readRoundTrips, withExactClocks } from './network.ts'
 import { checkText } from './text.ts'
 import { writeTiming } from './timing.ts'
 import { isComplete, verdictOf, type Measured } from './verdict.ts'
+import { adviceOfFeatures } from '../../session/feature.ts'
 
 export interface CheckOptions extends CommonOptions {
   write?: true
@@ -57,5 +57,5 @@ async function measure(connected: Session, { load: size }: CheckOptions): Promis
           measureDisks(session, seen, () => sleep(measuredS * 1000, null, { signal })),
         )
       : await withLoad(session, seen, size, (run) => measureDisks(session, seen, run, { writes: true }))
-  return { cluster, seen, hosts, disks, load, backupSpace: await checkBackupSpace(session) }
+  return { cluster, seen, hosts, disks, load, advice: await adviceOfFeatures(session) }
 }

@@ -21,8 +21,8 @@ export interface Measured {
   hosts: readonly MeasuredHost[]
   disks: ReadonlyMap<NodeName, DiskMeasured>
   load: LoadResult | null
-  /** Warnings about disks that are too small for `backup.keep`. */
-  backupSpace?: readonly Problem[]
+  /** The warnings of other features. */
+  advice?: readonly Problem[]
 }
 
 interface MeasuredHost {
@@ -62,7 +62,7 @@ export function verdictOf(measured: Measured): CheckJson {
     warnings: [
       ...[...measured.disks].flatMap(uncertainDisk),
       ...measured.hosts.flatMap((host) => littleSpace(measured, host)),
-      ...(measured.backupSpace ?? []).map(findingOf),
+      ...(measured.advice ?? []).map(findingOf),
       ...clockProblems(seen).map(findingOf),
     ],
   }

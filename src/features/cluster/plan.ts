@@ -1,12 +1,12 @@
 import { exitCode, type ExitCode } from '../../base/errors.ts'
-import type { Wave } from '../../engine/plan.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { memberRemarks } from '../../preflight/remarks.ts'
-import { checkBackupSpace } from '../backups/stored/backup-space.ts'
 import { openProvider } from '../../session/etcd-provider.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { answerPlan, planWaves } from './plan-waves.ts'
 import { withSession } from '../../session/session.ts'
+import { planAfterRun } from '../../session/after-run.ts'
+import { adviceOfFeatures } from '../../session/feature.ts'
 
 export function plan(options: ChangeOptions & { detailedExitcode?: true }): Promise<ExitCode> {
   return withSession({ command: 'plan' }, options, async (session) => {
@@ -15,13 +15,9 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     const { seen, waves } = await planWaves(session, provider, playbook.stages)
     const after = waves.flat().reduce((state, change) => change.predict(state), seen)
     refuse(session, memberRemarks(session.cluster, seen, after))
-    refuse(session, await checkBackupSpace(session))
+    refuse(session, await adviceOfFeatures(session))
     const inPki = await provider.toBeMade(seen)
-    const all: Wave<unknown>[] = [...waves]
-    if (session.cluster.deliveries !== undefined && session.cluster.tls.mode !== 'off') {
-      const { planDeliveries } = await import('../clients/delivery/deliver.ts')
-      all.push(...(await planDeliveries(session, options, provider.dueClients(seen))))
-    }
+    const all = [...waves, ...(await planAfterRun(session, options, provider.dueClients(seen)))]
     await answerPlan(session, options, { inPki, waves: all })
     return all.length + inPki.length > 0 && options.detailedExitcode === true ? exitCode.differs : exitCode.done
   })

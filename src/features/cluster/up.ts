@@ -2,13 +2,13 @@ import { exitCode, type ExitCode } from '../../base/errors.ts'
 import { isClientRevoked } from '../../desired/revoked-clients.ts'
 import { tellV2Keys } from '../../observe/v2-keys.ts'
 import { leafPath } from '../../pki/files.ts'
-import { deliverIfAny } from '../clients/delivery/if-any.ts'
 import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
 import { namedInventory, type ChangeOptions } from '../../session/options.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession } from '../../session/session.ts'
 import { tellAlarms, tellEndpoints } from '../../session/print-cluster.ts'
 import type { Session } from '../../session/session.ts'
+import { afterRun } from '../../session/after-run.ts'
 
 export function up(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'up' }, options, async (session) => {
@@ -25,7 +25,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     })
     tellAlarms(session, seen)
     tellV2Keys(session, seen)
-    await deliverIfAny(session, options, 'failures')
+    await afterRun(session, options, 'failures')
     reportGone(session, gone)
     return exitCode.done
   })

@@ -1,21 +1,25 @@
 import type { ExitCode } from '../../base/errors.ts'
 import { readStatus } from './read.ts'
-import { deliveriesOf } from './read-deliveries.ts'
 import { statusOf } from './evaluate.ts'
 import { colorsOf } from '../../ui/colors.ts'
 import { statusText } from './text/status-text.ts'
 import { deepened, type StatusOptions } from './deep.ts'
 import { withSession } from '../../session/session.ts'
+import { machineContext } from '../../session/machines.ts'
+import { loadSections, readMachines } from './sections.ts'
 
 export function status(options: StatusOptions): Promise<ExitCode> {
   return withSession({ command: 'status', stdout: 'answer' }, options, async (session) => {
-    const reading = await readStatus(session, () => deliveriesOf({ ...session, options, command: 'status' }))
-    const seen = statusOf(await deepened(session, options, reading))
+    const reading = await readStatus(session, () =>
+      readMachines(machineContext({ ...session, options, command: 'status' })),
+    )
+    const sections = await loadSections()
+    const seen = statusOf(await deepened(session, options, reading), sections)
     const { stdout } = process
     if (options.json === true) session.answer(`${JSON.stringify(seen)}\n`)
     else {
       const colors = await colorsOf('stdout')
-      session.answer(`${statusText(seen, { colors, columns: stdout.columns ?? 100 })}\n`)
+      session.answer(`${statusText(seen, { colors, columns: stdout.columns ?? 100 }, sections)}\n`)
     }
     return seen.exitCode
   })

@@ -1,24 +1,21 @@
-import { isUntouched, restorationOf } from '../backups/restore/recorded.ts'
 import { failuresSurvived, quorumOf, type Voter } from '../../etcd/quorum.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { hasMemberData } from '../../observe/member-data.ts'
 import { ownershipOf } from '../../observe/ownership.ts'
 import { reachedHosts, type ReachedHost } from '../../observe/state.ts'
-import { abortLine, unfinishedOperation } from '../../preflight/unfinished.ts'
 import { alarmStatus, clusterAlarms } from '../../observe/cluster-alarms.ts'
-import { backupWarnings } from '../backups/status/warnings.ts'
-import { backupsStatus } from '../backups/status/ages.ts'
-import { certificates, certificatesDue, unexpectedCertificates } from '../../observe/member-certificates.ts'
 import { judge, votes, type Judged } from './health.ts'
-import { brokenLinks, links, rejectedWarnings } from './links.ts'
+import { brokenLinks, links } from './links.ts'
 import { memberReadings, type MemberReading } from './member-reading.ts'
-import type { ClusterStatus, DriftStatus, MemberStatus, OperationStatus, QuorumStatus } from './model.ts'
+import type { ClusterStatus, DriftStatus, MemberStatus, QuorumStatus, SectionsJson } from './model.ts'
 import type { StatusReading } from './reading.ts'
 import { quotaOf } from '../../etcd/quota.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { traitsOf } from '../../engine/operation-traits.ts'
+import { memberCertificates } from '../../observe/member-certificates.ts'
+import type { StatusSection } from '../../session/status-section.ts'
+import { operationStatus } from './operation.ts'
 
-export function statusOf(reading: StatusReading): ClusterStatus {
+export function statusOf(reading: StatusReading, sections: readonly StatusSection[]): ClusterStatus {
   const { cluster, seen, now } = reading
   const readings = memberReadings(reading)
   const judged = readings.map((member) => ({
@@ -32,12 +29,8 @@ export function statusOf(reading: StatusReading): ClusterStatus {
   }
   const members = judged.map(({ member, verdict }) => memberStatus(reading, readings, { member, verdict, ...whole }))
   const clusterId = readings.map((member) => member.status?.clusterId).find((id) => id !== undefined)
-  const warnings = [
-    ...reading.warnings,
-    ...unexpectedCertificates(reading),
-    ...rejectedWarnings(reading),
-    ...backupWarnings(reading, clusterId),
-  ]
+  const parts = sections.map((section) => section.evaluate({ ...reading, clusterId }, reading.ofSections?.get(section)))
+  const warnings = [...reading.warnings, ...parts.flatMap((part) => part.warnings ?? [])]
   const status = {
     v: 1 as const,
     type: 'status' as const,
@@ -65,13 +58,10 @@ export function statusOf(reading: StatusReading): ClusterStatus {
     brokenLinks: brokenLinks(members),
     operation: operationStatus(reading),
     drift: driftStatus(reading),
-    certificatesDue: certificatesDue(reading),
-    ...(reading.deliveries && { deliveries: reading.deliveries }),
-    ...(reading.clientCertificates?.[0] && { clientCertificates: reading.clientCertificates }),
-    backups: backupsStatus(reading, clusterId),
+    ...(Object.assign({}, ...parts.map(({ json }) => json)) as SectionsJson),
     warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
   }
-  return { ...status, exitCode: exitCodeFor(status) }
+  return { ...status, exitCode: exitCodeFor(status, sections) }
 }
 
 /** It may serve a healthy cluster that etcd-deploy does not manage, and whose quorum it must not judge. */
@@ -111,7 +101,7 @@ function memberStatus(
     raft: raft(member, index),
     ...links(reading, member, all),
     upSeconds: upSeconds(member, now),
-    certificates: certificates(reading, name),
+    certificates: memberCertificates(reading, name),
   }
 }
 
@@ -141,25 +131,6 @@ function quorumStatus(
   }
 }
 
-function operationStatus({ cluster, seen, operation: local, progress, runBy }: StatusReading): OperationStatus | null {
-  const operation = unfinishedOperation(seen, local)
-  if (operation === undefined) return null
-  const { name, finish, since, controller } = operation
-  const holders = reachedHosts(seen).filter(([, on]) => on.operation !== undefined)
-  const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
-  const isTooLate = traitsOf({ name }).formsNewCluster === true && !isUntouched(cluster, restorationOf(operation), seen)
-  return {
-    name,
-    finish,
-    abort: isTooLate ? null : (abortLine(operation) ?? null),
-    since,
-    controller,
-    seenOn,
-    stands: progress ?? null,
-    ...(runBy !== undefined && { runBy }),
-  }
-}
-
 function driftStatus({ drift }: StatusReading): DriftStatus {
   if (drift.kind === 'not-seen') return { notSeen: drift.why, changes: [], refused: [] }
   const changes = drift.changes.map(({ takesDown, host, what, why }) => {
@@ -178,9 +149,12 @@ function numberOrNull(value: bigint | undefined): number | null {
   return value === undefined ? null : Number(value)
 }
 
-/** Returns 1 if something is broken, and 4 if there is only drift, an unfinished operation, an expiring certificate, a full disk or a problem with backups. */
-function exitCodeFor(status: Omit<ClusterStatus, 'exitCode'>): ClusterStatus['exitCode'] {
-  const { members, alarms, quorum, brokenLinks, drift, certificatesDue, backups, operation } = status
+/** Returns 1 if something is broken, and 4 if there is only drift, an unfinished operation, or something else that needs attention. */
+function exitCodeFor(
+  status: Omit<ClusterStatus, 'exitCode'>,
+  sections: readonly StatusSection[],
+): ClusterStatus['exitCode'] {
+  const { members, alarms, quorum, brokenLinks, drift, operation } = status
   const broken =
     quorum.survives < 0 ||
     members.some(({ health, hostReached, inInventory }) => health !== 'healthy' || (inInventory && !hostReached)) ||
@@ -189,12 +163,10 @@ function exitCodeFor(status: Omit<ClusterStatus, 'exitCode'>): ClusterStatus['ex
     (status.integrity?.verdict ?? 'equal') !== 'equal' ||
     (alarms?.length ?? 0) > 0
   if (broken) return 1
-  if (status.deliveries?.some(({ due, differs }) => due || differs !== null) === true) return 4
-  if (status.clientCertificates?.some(({ due }) => due) === true) return 4
+  if (sections.some((section) => section.needsAttention(status))) return 4
   if (status.warnings.some(({ needsAttention }) => needsAttention === true)) return 4
   const differs = drift.changes.length > 0 || drift.refused.length > 0
-  const isOld = backups?.backupDue === true || backups?.copyDue === true || backups?.testDue === true
-  return differs || isOld || certificatesDue.length > 0 || operation !== null ? 4 : 0
+  return differs || operation !== null ? 4 : 0
 }
 
 function database({ status, metrics, host }: MemberReading): MemberStatus['db'] {

@@ -28,15 +28,6 @@ export function links(
   return { links: others.map((other) => ({ to: other.name, up: up(other) })), linksNotSeen: null }
 }
 
-export function rejectedWarnings({ rejected = [] }: Pick<StatusReading, 'rejected'>): StatusReading['warnings'] {
-  return rejected.map(({ member, address }) => ({
-    host: member,
-    code: 'peer-source-rejected',
-    message: `its peers reject connections from ${address}, as its certificate does not name this address`,
-    next: [`add '${address}' to nodes.${member}.sans in the inventory, then: etcd-deploy up`],
-  }))
-}
-
 export function brokenLinks(members: readonly Pick<MemberStatus, 'name' | 'links' | 'health'>[]): BrokenLink[] {
   const running = new Map(members.filter(({ health }) => runs.has(health)).map((member) => [member.name, member]))
   return [...running.values()].flatMap(({ name, links: own }) =>

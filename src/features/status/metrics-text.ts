@@ -1,8 +1,9 @@
 import type { ClusterStatus } from './model.ts'
+import { unixSeconds, type Metric, type Sample, type StatusSection } from '../../session/status-section.ts'
 
 /** The facts for which etcd has no metrics, in the text format of Prometheus. A value that could not be read has no line. */
-export function metricsText(clusters: readonly ClusterStatus[]): string {
-  return families
+export function metricsText(clusters: readonly ClusterStatus[], sections: readonly StatusSection[]): string {
+  return [...ownMetrics, expiryMetric(sections), ...sections.flatMap(({ metrics = [] }) => metrics)]
     .flatMap(({ name, help, samples }) => {
       const lines = clusters.flatMap((status) =>
         samples(status).map(
@@ -18,13 +19,11 @@ export function metricsText(clusters: readonly ClusterStatus[]): string {
     .join('')
 }
 
-type Sample = [labels: Record<string, string>, value: number]
-
-const families: readonly { name: string; help: string; samples: (status: ClusterStatus) => Sample[] }[] = [
+const ownMetrics: readonly Metric<ClusterStatus>[] = [
   {
     name: 'etcd_deploy_status_timestamp_seconds',
     help: 'When etcd-deploy has read the cluster.',
-    samples: ({ time }) => [[{}, seconds(time)]],
+    samples: ({ time }) => [[{}, unixSeconds(time)]],
   },
   {
     name: 'etcd_deploy_status_exit_code',
@@ -39,42 +38,20 @@ const families: readonly { name: string; help: string; samples: (status: Cluster
         ? []
         : ['NOSPACE', 'CORRUPT'].map((alarm) => [{ alarm }, Number(alarms.some(({ kind }) => kind === alarm))]),
   },
-  {
-    name: 'etcd_deploy_certificate_expiry_timestamp_seconds',
-    help: 'When the certificate expires.',
-    samples: ({ members, certificatesDue, deliveries = [], clientCertificates = [] }) =>
-      [
-        ...members.flatMap(({ name, certificates }) => certificates.map((each) => ({ ...each, host: name }))),
-        ...certificatesDue,
-        ...deliveries.map((each) => ({ ...each, use: `client ${each.client}` })),
-        ...clientCertificates.map((each) => ({ ...each, host: 'its machines', use: `client ${each.client}` })),
-      ].flatMap(({ host, use, notAfter }): Sample[] =>
-        notAfter === null ? [] : [[{ member: host, use }, seconds(notAfter)]],
-      ),
-  },
-  {
-    name: 'etcd_deploy_certificate_delivered',
-    help: '0 if the machine of a client does not answer, lacks its present files, or has not reloaded them.',
-    samples: ({ deliveries = [] }) =>
-      deliveries.map(({ host, client, notAfter, differs }) => [
-        { member: host, use: `client ${client}` },
-        Number(notAfter !== null && differs === null),
-      ]),
-  },
-  {
-    name: 'etcd_deploy_backup_timestamp_seconds',
-    help: 'The time of the newest saved backup, of the newest copied one, and of the last restore test; 0 for never.',
-    samples: ({ backups }) =>
-      backups === null
-        ? []
-        : Object.entries({ saved: backups.newest, copied: backups.copied, tested: backups.tested }).map(
-            ([kind, found]) => [{ kind }, found === null ? 0 : seconds(found.time)],
-          ),
-  },
 ]
 
-function seconds(time: string): number {
-  return Math.floor(Date.parse(time) / 1000)
+function expiryMetric(sections: readonly StatusSection[]): Metric<ClusterStatus> {
+  return {
+    name: 'etcd_deploy_certificate_expiry_timestamp_seconds',
+    help: 'When the certificate expires.',
+    samples: (status) =>
+      [
+        ...status.members.flatMap(({ name, certificates }) => certificates.map((each) => ({ ...each, host: name }))),
+        ...sections.flatMap((section) => section.expiries?.(status) ?? []),
+      ].flatMap(({ host, use, notAfter }): Sample[] =>
+        notAfter === null ? [] : [[{ member: host, use }, unixSeconds(notAfter)]],
+      ),
+  }
 }
 
 function labelsText(labels: Sample[0]): string {

@@ -1,6 +1,10 @@
 import type { ClientCertificateStatus } from '../clients/status/client-certificates.ts'
 import type { AlarmStatus, ClusterAlarm } from '../../observe/cluster-alarms.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
+import type { CertificateStatus } from '../../observe/member-certificates.ts'
+import type { BackupsStatus } from '../backups/status/ages.ts'
+import type { CertificateDue } from '../certificates/status.ts'
+import type { DeliveryStatus } from '../clients/status/deliveries.ts'
 
 /**
  * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time. `v` increases with
@@ -52,6 +56,9 @@ export interface ClusterStatus {
   exitCode: 0 | 1 | 4
 }
 
+/** The keys that the sections of features add. */
+export type SectionsJson = Pick<ClusterStatus, 'certificatesDue' | 'deliveries' | 'clientCertificates' | 'backups'>
+
 export interface QuorumStatus {
   voters: number
   healthy: number
@@ -93,70 +100,10 @@ export interface MemberStatus {
  */
 export type Health = 'healthy' | 'alarm' | 'unhealthy' | 'starting' | 'stopped' | 'unreachable' | 'absent'
 
-export interface CertificateStatus {
-  use: 'server' | 'peer'
-  /** `file` means the certificate on the host's disk, because the one that the member presents is unknown. */
-  seen: 'served' | 'file' | 'not-seen'
-  /** Why the presented certificate is unknown. */
-  notServed: string | null
-  serial: string | null
-  notAfter: string | null
-  /** Full days until it expires. Negative if it has expired. */
-  daysLeft: number | null
-  /** True if it expires within 30 days. */
-  due: boolean
-}
-
 export interface BrokenLink {
   from: string
   to: string
   otherWay: boolean | null
-}
-
-export interface CertificateDue {
-  host: string
-  use: 'server' | 'peer' | 'admin' | 'CA'
-  notAfter: string
-  /** Negative if it has expired. */
-  daysLeft: number
-}
-
-export interface DeliveryStatus {
-  client: string
-  host: string
-  directory: string
-  /** Why the machine could not be read. */
-  notSeen: string | null
-  /** The expiry of the certificate on the machine. */
-  notAfter: string | null
-  daysLeft: number | null
-  /** True if it expires within 30 days. */
-  due: boolean
-  /** How the files differ from those in `pki/`, or that `reloadWith` has not succeeded. */
-  differs: string | null
-}
-
-/** The newest verified backup of this cluster, the newest that `copyWith` has copied, and the newest test that restored one. */
-export interface BackupsStatus {
-  newest: BackupAge | null
-  copied: BackupAge | null
-  tested: BackupAge | null
-  /** The intervals `every` and `test` in the inventory. */
-  everySeconds: number
-  testSeconds: number | null
-  /** True if the newest is older than twice its interval. */
-  backupDue: boolean
-  /** False without `copyWith`. */
-  copyDue: boolean
-  testDue: boolean
-}
-
-export interface BackupAge {
-  name: string
-  host: string
-  /** RFC 3339. */
-  time: string
-  ageSeconds: number
 }
 
 export interface OperationStatus {

@@ -19,7 +19,6 @@ import { seeMembers } from '../../session/found/see-members.ts'
 import { EtcdProvider } from '../../session/etcd-provider.ts'
 import { seeWires } from '../../observe/network/tls-endpoints.ts'
 import { readRejectedSources } from '../../observe/network/rejected-sources.ts'
-import { clientCertificates } from '../clients/status/client-certificates.ts'
 import { readSlowDisks } from './slow-disks.ts'
 import { historyWarnings } from './history.ts'
 import { urlsToAsk } from './member-reading.ts'
@@ -28,11 +27,12 @@ import { liveRun } from '../../session/live-run.ts'
 import type { StatusReading } from './reading.ts'
 import type { KnownOperation } from '../../session/operation/recorded.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
-import { backupsOn, readBackupHosts } from '../backups/stored/read-backups.ts'
 import { seeEnded } from '../../session/forget-ended.ts'
 import type { RevealSecret, NodeName } from '../../inventory/model.ts'
 import { isHealthy } from '../../observe/members.ts'
 import type { StoredState } from '../../state/state.ts'
+import { readSections, type SectionReadings } from './sections.ts'
+import { isTooLateToAbort } from './operation.ts'
 
 /**
  * Reads the hosts and the ports of all members in parallel, then asks one healthy member for cluster-wide data. It changes nothing. With
@@ -40,24 +40,24 @@ import type { StoredState } from '../../state/state.ts'
  */
 export async function readStatus(
   session: SeeContext & { state: StoredState; reveal?: RevealSecret },
-  readDeliveries?: () => Promise<StatusReading['deliveries']>,
+  readMachines: () => Promise<SectionReadings>,
 ): Promise<StatusReading> {
   const { emit, signal, reveal } = session
   const { default: playbook } = await import('../../../playbooks/up.ts')
   const pki = await session.state.openPki().catch(() => undefined)
   const ended = endedMembersOf(session.cluster, pki)
-  const [{ cluster, seen: first }, wire, operation, deliveries] = await Promise.all([
+  const [{ cluster, seen: first }, wire, operation, ofMachines] = await Promise.all([
     seeMembers(session),
     seeWires(session, pki?.leaf(adminName, 'client')),
     session.state.record.read(),
-    readDeliveries?.(),
+    readMachines(),
   ])
   // Returned hosts may have a leader of their own, beside which the present members would look outdated. They count as ended members.
   const returned = returnedNodes(session.cluster, first, pki)
   const nodes = session.cluster.nodes.filter((node) => !returned.includes(node))
   if (returned.length > 0 && nodes.length > 0) {
     const connections = new Map([...session.connections].filter(([host]) => nodes.some(({ name }) => name === host)))
-    return readStatus({ ...session, connections, cluster: { ...session.cluster, nodes } }, async () => deliveries)
+    return readStatus({ ...session, connections, cluster: { ...session.cluster, nodes } }, async () => ofMachines)
   }
   const context = { ...session, cluster }
   // Check as part of the unfinished operation. Otherwise its refusal of other commands would count as drift.
@@ -71,11 +71,11 @@ export async function readStatus(
   const provider = new EtcdProvider(options, session.state)
   if (pki !== undefined) await provider.open()
   const progress = known === undefined ? undefined : await progressIn(provider, known, seen)
-  const [asked, journals, rejected, backupHosts, endedStates, drift, live] = await Promise.all([
+  const [asked, journals, rejected, ofHosts, endedStates, drift, live] = await Promise.all([
     ask(context, seen, ended),
     readJournals(context, seen),
     readRejectedSources(context, seen, wire),
-    cluster.backup && readBackupHosts(context),
+    readSections(context, pki),
     // In parallel with `ask`, because both may wait for the same unreachable hosts.
     reveal === undefined ? undefined : seeEnded({ cluster, signal, reveal }, ended),
     notConverted(seen) ??
@@ -113,11 +113,9 @@ export async function readStatus(
     drift,
     journals,
     rejected,
-    backups: backupHosts && backupsOn(backupHosts),
-    backupHosts,
-    deliveries,
-    clientCertificates: clientCertificates(cluster, pki, new Date()),
+    ofSections: new Map([...ofMachines, ...ofHosts]),
     operation: local,
+    isTooLateToAbort: await isTooLateToAbort({ cluster, seen, operation: local }),
     runBy: live?.holder,
     recordedVoters: voters,
     progress: progress?.text,

@@ -5,7 +5,6 @@ import type { Cluster } from '../../inventory/model.ts'
 import type { ClusterStatus } from './model.ts'
 import { deepened } from './deep.ts'
 import { readStatus } from './read.ts'
-import { deliveriesOf } from './read-deliveries.ts'
 import { statusOf } from './evaluate.ts'
 import { createAsk } from '../../ui/ask.ts'
 import { clustersText, type ClusterAnswer } from './text/clusters-text.ts'
@@ -19,6 +18,8 @@ import { givenFlags, type CommonOptions } from '../../session/options.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { wordFailure } from '../../session/print-error.ts'
 import { loadCluster } from '../../session/load-cluster.ts'
+import { machineContext } from '../../session/machines.ts'
+import { loadSections, readMachines } from './sections.ts'
 
 /** More parallel logins would only slow each other down, because they use the CPU of the controller. */
 const clustersAtOnce = 8
@@ -54,7 +55,7 @@ export async function statusOfSeveral(
   if (options.json === true) stdout.write(answers.map(jsonOf).join(''))
   else {
     const colors = await colorsOf('stdout')
-    stdout.write(`${clustersText(answers, { colors, columns: stdout.columns ?? 100 })}\n`)
+    stdout.write(`${clustersText(answers, { colors, columns: stdout.columns ?? 100 }, await loadSections())}\n`)
   }
   const codes = answers.map((answer) => ('status' in answer ? answer.status.exitCode : exitCode.failed))
   return codes.includes(exitCode.failed) ? exitCode.failed : codes.includes(exitCode.differs) ? exitCode.differs : 0
@@ -68,8 +69,8 @@ async function statusIn(file: string, connecting: Omit<Connecting, 'emit'>, emit
   const connections = await connectToAll(cluster, undefined, { ...connecting, emit })
   try {
     const context = { cluster, state, connections, emit, signal }
-    const reading = await readStatus(context, () => deliveriesOf({ ...connecting, ...context }))
-    return statusOf(await deepened(context, connecting.options, reading))
+    const reading = await readStatus(context, () => readMachines(machineContext({ ...connecting, ...context })))
+    return statusOf(await deepened(context, connecting.options, reading), await loadSections())
   } finally {
     closeAll(connections)
   }

@@ -5,7 +5,6 @@ import type { Cluster } from '../../inventory/model.ts'
 import { timeoutMs } from '../../inventory/duration.ts'
 import type { ClusterStatus } from './model.ts'
 import { readStatus } from './read.ts'
-import { watchDeliveries } from './read-deliveries.ts'
 import { statusOf } from './evaluate.ts'
 import { colorsOf } from '../../ui/colors.ts'
 import { openScreen } from '../../ui/screen.ts'
@@ -14,6 +13,8 @@ import { secondsText } from '../../ui/units.ts'
 import { keepConnections } from './reconnect.ts'
 import { withHostOutput, type HostOutputSession } from '../../session/host-output-session.ts'
 import type { CommonOptions } from '../../session/options.ts'
+import type { Session } from '../../session/session.ts'
+import { loadSections, readMachines, type SectionReadings } from './sections.ts'
 
 export interface WatchOptions extends CommonOptions {
   watch?: string | true
@@ -28,15 +29,16 @@ export async function watchStatus(options: WatchOptions): Promise<number> {
     const signal = AbortSignal.any([interrupted, over.signal])
     const show = await openView(options, everyMs, write)
     const kept = keepConnections({ connections, reconnect, signal })
-    const deliveries = watchDeliveries(session, signal)
+    const sections = await loadSections()
+    const machines = watchMachines(session, signal)
     try {
       while (!signal.aborted) {
         const begunMs = performance.now()
         const context = { cluster, state, connections: kept.now(), emit: () => {}, signal }
-        const reading = await readStatus(context, () => deliveries(context.connections))
+        const reading = await readStatus(context, () => machines(context.connections))
         for (const [name, seen] of reading.seen.hosts)
           kept.report(name, seen.kind === 'unreachable' ? seen.error : undefined)
-        await show.status(statusOf(reading))
+        await show.status(statusOf(reading, sections))
         await sleep(Math.max(0, everyMs - (performance.now() - begunMs)), undefined, { signal })
       }
     } catch (error) {
@@ -48,6 +50,21 @@ export async function watchStatus(options: WatchOptions): Promise<number> {
     return exitCode.interrupted
   }
   return withHostOutput({ command: 'status', adapt: withShortTimeouts }, options, watch)
+}
+
+/** Each reading needs a login to every machine, so it is repeated only once a minute, and in the background. */
+function watchMachines({ cluster, state, reconnect }: HostOutputSession, signal: AbortSignal) {
+  let last: Promise<SectionReadings> | undefined
+  let dueMs = 0
+  const connect = async (machines: { name: string }[]) =>
+    new Map(await Promise.all(machines.map(async ({ name }) => [name, await reconnect(name)] as const)))
+  return (connections: Session['connections']): Promise<SectionReadings> => {
+    if (last !== undefined && performance.now() < dueMs) return last
+    dueMs = performance.now() + 60_000
+    const next = readMachines({ cluster, state, connections, connect, signal, emit: () => {} })
+    void next.then(() => (last = next)).catch(() => {})
+    return (last ??= next)
+  }
 }
 
 /** Limits all timeouts, so that a hanging host does not delay the status of the others. */
@@ -73,7 +90,9 @@ async function openView(
 ): Promise<StatusView> {
   const { stdout, env } = process
   const colors = await colorsOf('stdout')
-  const text = (status: ClusterStatus): string => statusText(status, { colors, columns: stdout.columns ?? 100 })
+  const sections = await loadSections()
+  const text = (status: ClusterStatus): string =>
+    statusText(status, { colors, columns: stdout.columns ?? 100 }, sections)
   if (json !== true && verbose !== true && stdout.isTTY && env['TERM'] !== 'dumb') {
     const screen = openScreen(stdout)
     return {

@@ -20,7 +20,7 @@ export function parseBackups(cluster: Cluster, host: string, output: string, now
   }
 }
 
-/** Clocks may differ by this much before a date counts as wrong. backup-catalog.sh has the same limit. */
+/** Clocks may differ by this much before a date counts as wrong. catalog.sh has the same limit. */
 export const clockToleranceMs = 15 * 60_000
 
 function backupOf(

@@ -66,9 +66,7 @@ save() {
   v2=''
   # A member that does not serve this API fails here, and has no clients that use it.
   case $release in 3.[345]) [ -z "$(export ETCDCTL_ENDPOINTS="${from#*=}"; served_v2_keys "$etcdctl")" ] || v2=yes ;; esac
-  printf '%s\n' "time=$time" "host=$node" "from=${from#*=}" "revision=$revision" "keys=$keys" "size=$size" "sha256=$sum" "hash=$hash" \
-    "compacted=$compacted" "cluster=$cluster" "member=$source" "release=$release" "compared=$compared" "uncompared=$uncompared" \
-    "alarm=$alarm" "suspect=$suspect" "v2=$v2" >"$folder/$new.info"
+  . ../info/describe.sh
   sync "$folder/$new.info"
   mv "$part" "$folder/$new.db"
   sync "$folder"

@@ -7,7 +7,6 @@ import type { Outcome } from '../../../engine/run-context.ts'
 import { DeployError, DeployErrors, refusedError } from '../../../base/errors.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import { deliverIfAny } from '../../clients/delivery/if-any.ts'
 import { endMembers } from '../../cluster/down/end-members.ts'
 import type { RunAbout } from '../../../session/operation/run.ts'
 import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
@@ -19,6 +18,7 @@ import { restorationOf, type DataFile } from './recorded.ts'
 import { endAbandoned } from './start-over.ts'
 import { binariesForRestore } from './binaries.ts'
 import { highestRevision } from '../../../observe/highest-revision.ts'
+import { afterRun } from '../../../session/after-run.ts'
 
 interface Forming {
   /** The source, if the command has read it already. */
@@ -95,7 +95,7 @@ export function startOver(file: string): string {
 /** The cluster serves already, so no delivery fails the command. */
 async function deliverOrWarn(session: Session, options: ChangeOptions): Promise<void> {
   try {
-    await deliverIfAny(session, options, 'nothing')
+    await afterRun(session, options, 'nothing')
   } catch (error) {
     if (session.signal.aborted || !(error instanceof DeployError || error instanceof DeployErrors)) throw error
     session.emit({

@@ -1,12 +1,34 @@
 import { reachedHosts } from '../../../observe/state.ts'
 import type { BackupJson } from '../stored/read-backups.ts'
-import type { BackupAge, BackupsStatus } from '../../status/model.ts'
-import type { StatusReading } from '../../status/reading.ts'
 import { jobLayoutOf } from '../job/layout.ts'
+import type { StatusFacts } from '../../../session/status-section.ts'
+
+/** The newest verified backup of this cluster, the newest that `copyWith` has copied, and the newest test that restored one. */
+export interface BackupsStatus {
+  newest: BackupAge | null
+  copied: BackupAge | null
+  tested: BackupAge | null
+  /** The intervals `every` and `test` in the inventory. */
+  everySeconds: number
+  testSeconds: number | null
+  /** True if the newest is older than twice its interval. */
+  backupDue: boolean
+  /** False without `copyWith`. */
+  copyDue: boolean
+  testDue: boolean
+}
+
+export interface BackupAge {
+  name: string
+  host: string
+  /** RFC 3339. */
+  time: string
+  ageSeconds: number
+}
 
 /** Returns the newest backup, the newest that was copied and the newest that was restored in a test, and whether they are too old. */
-export function backupsStatus(reading: StatusReading, clusterId: string | undefined): BackupsStatus | null {
-  const { backups, cluster, now } = reading
+export function backupsStatus(facts: StatusFacts, backups: readonly BackupJson[] | undefined): BackupsStatus | null {
+  const { cluster, clusterId, now } = facts
   const { backup } = cluster
   if (backups === undefined || backup === undefined) return null
   // Those of a removed cluster do not have the current data.
@@ -17,7 +39,7 @@ export function backupsStatus(reading: StatusReading, clusterId: string | undefi
   const { timer, settings } = jobLayoutOf(cluster)
   /** The timers need time for the first backup. Without timers, `status` reports their installation as drift. */
   const isDue = (ageS: number | undefined, intervalS: number, installed = timer): boolean =>
-    Math.min(ageS ?? Infinity, installedForS(reading, installed) ?? 0) > 2 * intervalS
+    Math.min(ageS ?? Infinity, installedForS(facts, installed) ?? 0) > 2 * intervalS
   const newest = latest(own, ({ time }) => time)
   const copied = latest(own, (each) => (each.copied === null ? null : each.time))
   const tested = latest(ofCluster, (each) => each.tested)
@@ -52,7 +74,7 @@ function latest(
 }
 
 /** The longest time for which a host has had this file unchanged. */
-function installedForS({ seen, now }: StatusReading, path: string): number | undefined {
+function installedForS({ seen, now }: StatusFacts, path: string): number | undefined {
   const ages = reachedHosts(seen).flatMap(([, on]) => {
     const file = on.files.get(path)
     return file === undefined ? [] : [now.getTime() / 1000 - file.modifiedS]

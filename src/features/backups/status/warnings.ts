@@ -3,16 +3,16 @@ import { warningOn, type Problem } from '../../../engine/problem.ts'
 import type { Backup } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { reachedHosts } from '../../../observe/state.ts'
-import type { ListedHost } from '../info/backup-model.ts'
+import type { BackupHost, ListedHost } from '../info/backup-model.ts'
 import { lowSpaceProblems } from '../stored/backup-space.ts'
 import { newestFirst } from '../stored/choose-backup.ts'
 import { listingWarnings } from '../stored/read-backups.ts'
 import { bytesText } from '../../../ui/units.ts'
-import type { StatusReading } from '../../status/reading.ts'
+import type { StatusFacts, StatusWarning } from '../../../session/status-section.ts'
 
 /** The problems of the backups on each host, and of the disks that they may share with the data. */
-export function backupWarnings(reading: StatusReading, clusterId: string | undefined): StatusReading['warnings'] {
-  const { cluster, backupHosts = [] } = reading
+export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupHost[]): StatusWarning[] {
+  const { cluster, clusterId } = facts
   const { backup, service } = cluster
   const listed = backupHosts.filter((host) => 'backups' in host)
   const each = (check: (backup: Backup, host: ListedHost) => Problem[]): Problem[] =>
@@ -21,7 +21,7 @@ export function backupWarnings(reading: StatusReading, clusterId: string | undef
     ...listingWarnings(backupHosts),
     ...each(lowSpaceProblems),
     ...each((wanted, host) => unusable(wanted, host, clusterId)),
-    ...fullDisks(reading, listed),
+    ...fullDisks(facts, listed),
   ]
   // One failed run is no emergency: the next one may succeed before the newest backup is too old.
   const others = [...each(futureDates), ...listed.flatMap((host) => failedRuns(service.name, host))]
@@ -31,7 +31,7 @@ export function backupWarnings(reading: StatusReading, clusterId: string | undef
   ]
 }
 
-function warningOf({ error: { host, message, next } }: Problem): StatusReading['warnings'][number] {
+function warningOf({ error: { host, message, next } }: Problem): StatusWarning {
   return { host, message, next }
 }
 
@@ -60,7 +60,7 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
 }
 
 /** The member stops if it cannot create its next log file. */
-function fullDisks({ cluster, seen }: StatusReading, listed: readonly ListedHost[]): Problem[] {
+function fullDisks({ cluster, seen }: StatusFacts, listed: readonly ListedHost[]): Problem[] {
   const named = listed.filter(({ disk }) => disk.isShared && disk.freeBytes < twoLogFiles).map(({ host }) => host)
   return reachedHosts(seen).flatMap(([host, on]) => {
     const { data, wal = data } = clusterOn(cluster, host).paths

@@ -1,7 +1,7 @@
 import type { BackupJson } from '../info/backup-model.ts'
 
 /**
- * Marks the last backup before each large drop of keys, as backup-retention.sh does. This also finds drops between the backups of different
+ * Marks the last backup before each large drop of keys, as job/retention.sh does. This also finds drops between the backups of different
  * hosts, and in those of earlier releases. `backups`: of one cluster, the newest first.
  */
 export function withDrops(backups: readonly BackupJson[]): BackupJson[] {

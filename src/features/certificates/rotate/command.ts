@@ -1,11 +1,11 @@
 import { usageError, type ExitCode } from '../../../base/errors.ts'
 import type { OperationOptions } from '../../../session/operation/run.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
-import type { DeliveryOptions } from '../pause-deliveries.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { rotationName } from './operation-name.ts'
+import type { AfterRunOptions } from '../../../session/after-run.ts'
 
-export interface RotateOptions extends OperationOptions, DeliveryOptions {
+export interface RotateOptions extends OperationOptions, AfterRunOptions {
   only?: LeafKind[]
   /** Only certificates that expire within so many days. */
   ifExpiring?: number

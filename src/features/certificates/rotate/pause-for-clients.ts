@@ -1,8 +1,8 @@
 import { usableClients } from '../../../desired/revoked-clients.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { deliverIfAny } from '../../clients/delivery/if-any.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
+import { afterRun } from '../../../session/after-run.ts'
 
 interface Pause {
   /** The generation of the old CA. */
@@ -19,7 +19,7 @@ export async function deliverAtPause(
   const { cluster, emit } = session
   const store = cluster.deliveries && (await session.state.openPki())
   if (store === undefined) return false
-  const { isComplete: isDelivered } = await deliverIfAny(session, options, 'nothing')
+  const { isComplete: isDelivered } = await afterRun(session, options, 'nothing')
   const dropped = aborting ? store.next : from
   const isImported = store.authorities.some(({ generation, imported }) => imported === true && generation === dropped)
   const reasons = reasonsToPause(cluster, { clients: usableClients(store), isImported, isDelivered })

@@ -14,7 +14,6 @@ import { recordedOperation } from '../../../preflight/unfinished.ts'
 import { renewHandedOut } from '../export-at-pause.ts'
 import { proveCertificates } from '../verify.ts'
 import type { ClusterChange } from '../../../session/cluster-change.ts'
-import { deliverIfAny, refuseUndeliverableIfAny } from '../../clients/delivery/if-any.ts'
 import { isUnfinished, liveRun } from '../../../session/live-run.ts'
 import { certificatesBeside } from '../../../session/operation/beside.ts'
 import { namedInventory } from '../../../session/options.ts'
@@ -25,6 +24,7 @@ import { certificates } from '../../../steps/certificates.ts'
 import { start } from '../../../steps/start.ts'
 import type { RotateOptions } from './command.ts'
 import { isAnyExpiring } from './expiring.ts'
+import { afterRun, checkAfterRun } from '../../../session/after-run.ts'
 
 /** Renews the certificates of members and clients. With `--if-expiring`, this is the nightly job, which other work must not stop. */
 export async function renew(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -108,7 +108,7 @@ async function renewWith(
 async function finish(session: Session, options: RotateOptions, seen: ObservedState, again?: string): Promise<void> {
   const absent = [...seen.hosts.keys()].filter((name) => !reached(seen, name) && session.on?.has(name) !== false)
   // The error about members that were not rotated is the more important one.
-  if (renewsClients(options)) await deliverIfAny(session, options, absent.length > 0 ? 'nothing' : 'all', again)
+  if (renewsClients(options)) await afterRun(session, options, absent.length > 0 ? 'nothing' : 'all', again)
   if (absent.length === 0) return
   throw new DeployError({
     message: `not rotated, as they could not be reached: ${absent.join(', ')}`,
@@ -119,7 +119,7 @@ async function finish(session: Session, options: RotateOptions, seen: ObservedSt
 /** Members that are not healthy may need their new certificates, so then no client machine may refuse the run. */
 async function refuseDeliveriesEarly(session: Session, options: RotateOptions): Promise<void> {
   if (session.cluster.deliveries === undefined || !renewsClients(options)) return
-  if (areAllHealthy(session.cluster, await seeHosts(session))) await refuseUndeliverableIfAny(session, options)
+  if (areAllHealthy(session.cluster, await seeHosts(session))) await checkAfterRun(session, options)
 }
 
 /** Clients without `deliver` still have their previous certificates, whose expiry `status` must still report. */

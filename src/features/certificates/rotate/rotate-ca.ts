@@ -19,7 +19,6 @@ import type { RotateOptions } from './command.ts'
 import { deliverAtPause } from './pause-for-clients.ts'
 import { runOperation, type Found, type Plan } from '../../../session/operation/run.ts'
 import { PauseDeliveries } from '../pause-deliveries.ts'
-import { deliverIfAny, refuseUndeliverableIfAny } from '../../clients/delivery/if-any.ts'
 import { confirmRestarts } from '../../../session/confirm.ts'
 import { areAllHealthy } from '../../../observe/all-healthy.ts'
 import { runStages } from '../../../session/run-stages.ts'
@@ -28,6 +27,7 @@ import { unreachable } from '../../../session/connect.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import { rotating } from './change.ts'
 import { rotationName } from './operation-name.ts'
+import { afterRun, checkAfterRun } from '../../../session/after-run.ts'
 
 /** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -57,7 +57,7 @@ async function decide(
     await refuseMismatch(session, seen)
     emit({ type: 'note', message: nothing })
     // A run may have been interrupted between the end of the rotation and its last delivery.
-    await deliverIfAny(session, options, 'all')
+    await afterRun(session, options, 'all')
     return undefined
   }
   const aborting = options.abort === true || own?.args['direction'] === 'back'
@@ -79,8 +79,7 @@ async function decide(
       if (own === undefined && !aborting) refuseWrongClock(seen, cluster.tls.leafDays)
       if (!aborting) refuseUnfit(session, store, seen, options)
       await session.state.provePassphrase(store)
-      if (own === undefined && !expired && areAllHealthy(cluster, seen))
-        await refuseUndeliverableIfAny(session, options)
+      if (own === undefined && !expired && areAllHealthy(cluster, seen)) await checkAfterRun(session, options)
       return aborting ? checkWayBack(store, from, options, expired) : []
     },
     needs: { pki: true, clientFiles: true },
@@ -120,7 +119,7 @@ async function decide(
       if (pausedAt === undefined) {
         await renewHandedOut(session, after, now)
         emit({ type: 'note', message: doneText(after) })
-        await deliverIfAny(session, options, 'all')
+        await afterRun(session, options, 'all')
         return
       }
       const abort = `etcd-deploy rotate-certs --ca --abort${namedInventory(options)}`

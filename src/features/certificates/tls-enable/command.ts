@@ -8,8 +8,7 @@ import { memberList } from '../../../observe/members.ts'
 import { exportForClients } from '../export-at-pause.ts'
 import { proveCertificates } from '../verify.ts'
 import { confirmRestarts } from '../../../session/confirm.ts'
-import { PauseDeliveries, type DeliveryOptions } from '../pause-deliveries.ts'
-import { deliverIfAny, refuseUndeliverableIfAny } from '../../clients/delivery/if-any.ts'
+import { PauseDeliveries } from '../pause-deliveries.ts'
 import { editInventoryFile } from '../../../session/inventory/edit.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import { namedInventory } from '../../../session/options.ts'
@@ -17,8 +16,9 @@ import { refuseEarly } from '../../../session/preflight-run.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
+import { afterRun, checkAfterRun, type AfterRunOptions } from '../../../session/after-run.ts'
 
-export interface TlsEnableOptions extends OperationOptions, DeliveryOptions {
+export interface TlsEnableOptions extends OperationOptions, AfterRunOptions {
   mode?: 'mutual' | 'server'
 }
 
@@ -60,7 +60,7 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
     check: async () => {
       if (own === undefined) await session.state.provePassphrase(await session.state.openPkiToSign())
       await refuseEarly({ ...session, cluster }, seen, { recorded: own, operation: operationName, ...enablingTls })
-      if (own === undefined) await refuseUndeliverableIfAny({ ...session, cluster }, options)
+      if (own === undefined) await checkAfterRun({ ...session, cluster }, options)
       return []
     },
     needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, secrets: own === undefined },
@@ -79,7 +79,7 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
       const store = await session.state.openPkiToSign()
       if (store !== undefined) await proveCertificates(edited, options, store, { operation: operationName })
       if (pausedAt === undefined) emit({ type: 'note', message: 'members now accept only TLS connections' })
-      if (!deliveries.isHeld) await deliverIfAny(edited, options, pausedAt === undefined ? 'all' : 'nothing')
+      if (!deliveries.isHeld) await afterRun(edited, options, pausedAt === undefined ? 'all' : 'nothing')
       if (pausedAt !== undefined && store !== undefined)
         await exportForClients(edited, store, pausedAt, { intent, next: finish })
       deliveries.refuseIfHeld(operationName, finish)

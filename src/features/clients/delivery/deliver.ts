@@ -9,7 +9,6 @@ import { newestOf } from '../../../pki/client-files.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
-import { excusedMachines, type DeliveryOptions } from '../../certificates/pause-deliveries.ts'
 import {
   compareDeliveries,
   deliveryWaves,
@@ -18,25 +17,26 @@ import {
   type DeliveryChange,
   type DeliveryPlan,
 } from './compare.ts'
-import { machineContext, readDeliveries, withMachines } from './read.ts'
+import { readDeliveries, withMachines } from './read.ts'
+import { machineContext } from '../../../session/machines.ts'
+import {
+  excusedMachines,
+  type AfterRun,
+  type AfterRunOptions,
+  type AfterRunResult,
+  type FailsOn,
+} from '../../../session/after-run.ts'
 
-/** Which problems fail the command; the others are warnings. `failures`: all except machines that do not answer. */
-export type FailsOn = 'all' | 'failures' | 'nothing'
-
-export interface Delivered {
-  /** Every client has its files on every machine, and was reloaded. */
-  isComplete: boolean
-  /** The machines that lack their files or their reload. */
-  failed: string[]
-}
+/** Delivers the certificates of clients with `deliver` to their machines. */
+export const deliveries: AfterRun = { check: refuseUndeliverable, plan: planDeliveries, apply: deliverCertificates }
 
 /** Gives the machines of clients the files that `pki/` has now. `again`: the command that repeats a failed delivery. */
-export async function deliverCertificates(
+async function deliverCertificates(
   session: Session,
-  options: DeliveryOptions,
+  options: AfterRunOptions,
   failsOn: FailsOn,
   again = `etcd-deploy up${namedInventory(options)}`,
-): Promise<Delivered> {
+): Promise<AfterRunResult> {
   const { emit, changed } = session
   const store = await session.state.openPki()
   // If the CA key of an adopted cluster is lost, new clients get no certificate.
@@ -80,7 +80,7 @@ export async function deliverCertificates(
  * Refuses a command before it changes the members, if a machine would refuse its files afterwards: for its host key, for a missing secret, or
  * for files of another CA. A machine that does not answer now may answer then.
  */
-export async function refuseUndeliverable(session: Session, options: DeliveryOptions): Promise<void> {
+async function refuseUndeliverable(session: Session, options: AfterRunOptions): Promise<void> {
   const store = await session.state.openPki()
   const needed = selected(session, store).filter(({ machine }) => !excusedMachines(options).includes(machine.name))
   const readings = await readDeliveries(machineContext({ ...session, options, command: 'up' }), needed)
@@ -126,7 +126,7 @@ async function recordCommands(
 }
 
 /** Returns the changes that `deliverCertificates` would apply. `reissued`: the clients that get a new certificate before. */
-export async function planDeliveries(
+async function planDeliveries(
   session: Session,
   options: CommonOptions,
   reissued: readonly string[],

@@ -2,12 +2,12 @@ import { observe } from '../../../engine/observe.ts'
 import type { HostReading } from '../../../engine/playbook.ts'
 import { DeployError } from '../../../base/errors.ts'
 import type { Connection } from '../../../host/host.ts'
-import type { Delivery, Machine } from '../../../inventory/model.ts'
+import type { Delivery } from '../../../inventory/model.ts'
 import { commandTimeout } from '../../../inventory/timeouts.ts'
 import { readCertificates, type Certificate } from '../../../pki/certificate.ts'
 import { shellFile } from '../../../base/shell-file.ts'
-import { closeAll, connectToAll, type Connecting } from '../../../session/connect.ts'
-import type { Session } from '../../../session/session.ts'
+import { closeAll } from '../../../session/connect.ts'
+import type { MachineContext } from '../../../session/machines.ts'
 
 /** The files of one client on one machine. */
 export interface DeliverySeen {
@@ -32,17 +32,6 @@ export interface DeliveryReading {
 }
 
 type Connections = ReadonlyMap<string, Connection>
-
-export interface MachineContext extends Pick<Session, 'cluster' | 'state' | 'connections' | 'emit' | 'signal'> {
-  /** Logs in to machines that are not nodes. */
-  connect(machines: Machine[]): Promise<Connections>
-}
-
-export function machineContext(
-  session: Pick<Session, 'cluster' | 'state' | 'connections'> & Connecting,
-): MachineContext {
-  return { ...session, connect: (nodes) => connectToAll({ ...session.cluster, nodes }, undefined, session) }
-}
 
 /** Reads the files of all clients with `deliver`. It changes nothing. */
 export function readDeliveries(context: MachineContext, deliveries: readonly Delivery[]): Promise<DeliveryReading[]> {

@@ -3,6 +3,10 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { handedOut } from '../../../pki/handed-out.ts'
 import { daysLeft, isDue } from '../../../pki/reissue.ts'
 import type { PkiStore } from '../../../pki/store.ts'
+import type { StatusSection } from '../../../session/status-section.ts'
+import type { Colors } from '../../../ui/colors.ts'
+import { markedLine } from '../../../ui/marked-line.ts'
+import { countText } from '../../../ui/units.ts'
 
 /** The certificate of a client without `deliver`. Its machines are unknown, so this is the last one that the user got from `pki/`. */
 export interface ClientCertificateStatus {
@@ -12,6 +16,19 @@ export interface ClientCertificateStatus {
   due: boolean
   /** The command that gives the user the next certificate. */
   next: string
+}
+
+interface Json {
+  clientCertificates?: ClientCertificateStatus[]
+}
+
+export const clientCertificatesSection: StatusSection<Json, ClientCertificateStatus[]> = {
+  read: ({ cluster }, pki) => Promise.resolve(clientCertificates(cluster, pki, new Date())),
+  evaluate: (_, found = []) => ({ json: found.length === 0 ? {} : { clientCertificates: found } }),
+  needsAttention: ({ clientCertificates: all = [] }) => all.some(({ due }) => due),
+  lines: clientLines,
+  expiries: ({ clientCertificates: all = [] }) =>
+    all.map(({ client, notAfter }) => ({ host: 'its machines', use: `client ${client}`, notAfter })),
 }
 
 export function clientCertificates(
@@ -38,3 +55,16 @@ export function clientCertificates(
 
 /** A client that is not in the inventory, and has had no valid certificate for so long, is no longer in use. */
 const forgottenAfterDays = 7
+
+function clientLines({ clientCertificates: all = [] }: Json, colors: Colors): string[] {
+  return all
+    .filter(({ due }) => due)
+    .flatMap(({ client, notAfter, daysLeft: days, next }) => {
+      const when = days < 0 ? 'has expired' : `expires in ${countText(days, 'day')}`
+      return [
+        markedLine('!', null, `the client certificate of ${client} ${when} (${notAfter.slice(0, 10)})`, colors),
+        `    write the next one, and copy it to the client: ${next}`,
+        `    if the client is gone: etcd-deploy certs revoke ${client}`,
+      ]
+    })
+}

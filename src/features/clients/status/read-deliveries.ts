@@ -1,10 +1,9 @@
 import { DeployError } from '../../../base/errors.ts'
 import { daysLeft, isDue } from '../../../pki/reissue.ts'
 import { compareDeliveries, notRevoked } from '../delivery/compare.ts'
-import { readDeliveries, type DeliveryReading, type MachineContext } from '../delivery/read.ts'
-import type { DeliveryStatus } from '../../status/model.ts'
-
-export { machineContext } from '../delivery/read.ts'
+import { readDeliveries, type DeliveryReading } from '../delivery/read.ts'
+import type { MachineContext } from '../../../session/machines.ts'
+import type { DeliveryStatus } from './deliveries.ts'
 
 /** Reads the client certificates on their machines, and compares them with `pki/` if this controller has it. */
 export async function deliveriesStatus(context: MachineContext): Promise<DeliveryStatus[]> {

@@ -6,16 +6,21 @@ import type { Shown } from './status-table.ts'
 import { table, type Cell, type Column } from '../../../ui/table.ts'
 import { cleanLine } from '../../../ui/text.ts'
 import { bytesText, countText } from '../../../ui/units.ts'
+import type { StatusSection } from '../../../session/status-section.ts'
 
 /** The result of `status` for one of several inventories. */
 export type ClusterAnswer = { inventory: string } & ({ status: ClusterStatus } | { error: ErrorJson })
 
 /** Shows several clusters in one table, and below it a line for each cluster that has a problem or could not be read. */
-export function clustersText(answers: readonly ClusterAnswer[], { colors, columns }: Shown): string {
+export function clustersText(
+  answers: readonly ClusterAnswer[],
+  { colors, columns }: Shown,
+  sections: readonly StatusSection[],
+): string {
   const rows = answers.flatMap((answer) =>
-    'status' in answer ? [allColumns.map(({ cell }) => cell(answer.status, colors))] : [],
+    'status' in answer ? [allColumns.map(({ cell }) => cell(answer.status, colors, sections))] : [],
   )
-  const wrong = answers.flatMap((answer) => wrongLine(answer, colors))
+  const wrong = answers.flatMap((answer) => wrongLine(answer, colors, sections))
   const count = countText(answers.length, 'cluster')
   const summary =
     wrong.length === 0 ? [`${colors.green('✔')} ${count}, no problems`] : [`${count}, ${wrong.length} with problems:`]
@@ -25,7 +30,11 @@ export function clustersText(answers: readonly ClusterAnswer[], { colors, column
 
 const none = '–'
 
-const allColumns: readonly (Column & { cell(status: ClusterStatus, colors: Colors): Cell })[] = [
+interface ClusterColumn extends Column {
+  cell(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): Cell
+}
+
+const allColumns: readonly ClusterColumn[] = [
   { title: 'CLUSTER', cell: ({ cluster }, colors) => ({ text: cluster, style: colors.bold }) },
   { title: 'HEALTHY', align: 'right', cell: healthyCell },
   { title: 'SURVIVES', align: 'right', cell: ({ quorum }) => String(Math.max(0, quorum.survives)) },
@@ -46,14 +55,14 @@ function databaseText(members: ClusterStatus['members']): string {
   return sizes.length === 0 ? none : bytesText(Math.max(...sizes))
 }
 
-function certificatesCell({ members, certificatesDue, deliveries = [] }: ClusterStatus, colors: Colors): Cell {
-  const days = [...members.flatMap(({ certificates }) => certificates), ...deliveries].flatMap(
-    ({ daysLeft }) => daysLeft ?? [],
-  )
+function certificatesCell(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): Cell {
+  const others = sections.flatMap((section) => section.certsColumn?.(status) ?? [])
+  const all = [...status.members.flatMap(({ certificates }) => certificates), ...others]
+  const days = all.flatMap(({ daysLeft }) => daysLeft ?? [])
   if (days.length === 0) return none
   return {
     text: `${Math.min(...days)}d`,
-    style: certificatesDue.length > 0 || deliveries.some(({ due }) => due) ? colors.yellow : (plain) => plain,
+    style: others.some(({ isDue }) => isDue) ? colors.yellow : (plain) => plain,
   }
 }
 
@@ -64,10 +73,10 @@ function driftCell({ drift }: ClusterStatus, colors: Colors): Cell {
   return hosts === 0 ? none : { text: countText(hosts, 'host'), style: colors.yellow }
 }
 
-function wrongLine(answer: ClusterAnswer, colors: Colors): string[] {
+function wrongLine(answer: ClusterAnswer, colors: Colors, sections: readonly StatusSection[]): string[] {
   const { inventory } = answer
   const more = colors.dim(cleanLine(`(etcd-deploy status ${inventory})`))
   if ('error' in answer)
     return [`${colors.red('✖')} ${cleanLine(inventory)}: ${cleanLine(answer.error.message)} ${more}`]
-  return answer.status.exitCode === 0 ? [] : [`${headline(answer.status, colors)} ${more}`]
+  return answer.status.exitCode === 0 ? [] : [`${headline(answer.status, colors, sections)} ${more}`]
 }

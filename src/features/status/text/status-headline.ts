@@ -2,14 +2,16 @@ import type { ClusterStatus } from '../model.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { cleanLine } from '../../../ui/text.ts'
 import { countText } from '../../../ui/units.ts'
+import type { StatusSection } from '../../../session/status-section.ts'
 
 /** Describes the cluster in one line: healthy members, problems, and how many more failures it survives. */
-export function headline(status: ClusterStatus, colors: Colors): string {
+export function headline(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): string {
   const { cluster, deployed, drift, quorum, members, exitCode, operation } = status
   const mark = exitCode === 0 ? colors.green('✔') : exitCode === 1 ? colors.red('✖') : colors.yellow('±')
   const name = colors.bold(cleanLine(cluster))
   if (!deployed && members.every(({ health }) => health === 'stopped')) {
-    if (operation === null) return `${mark} ${name}: not deployed yet${drift.refused.length > 0 ? '' : next(status)}`
+    if (operation === null)
+      return `${mark} ${name}: not deployed yet${drift.refused.length > 0 ? '' : next(status, sections)}`
     const state = operation.runBy === undefined ? 'unfinished' : 'in progress'
     return `${mark} ${name}: no member runs, as ${cleanLine(operation.name)} is ${state}`
   }
@@ -25,11 +27,9 @@ export function headline(status: ClusterStatus, colors: Colors): string {
   return `${mark} ${name}: ${who(status, colors)}; ${survives === 0 && voters > 1 ? colors.yellow(left) : left}`
 }
 
-/** After `down`, the hosts may still have backups. */
-function next({ backups }: ClusterStatus): string {
-  const restore =
-    'to restore the newest backup: etcd-deploy snapshot restore --latest; for an empty cluster: etcd-deploy up'
-  return `; ${(backups?.newest ?? null) === null ? 'run etcd-deploy up' : restore}`
+function next(status: ClusterStatus, sections: readonly StatusSection[]): string {
+  const [advice = 'run etcd-deploy up'] = sections.flatMap((section) => section.insteadOfUp?.(status) ?? [])
+  return `; ${advice}`
 }
 
 function who(status: ClusterStatus, colors: Colors): string {

@@ -4,24 +4,21 @@ import { hashesText } from '../../../observe/integrity/hashes-text.ts'
 import { headline } from './status-headline.ts'
 import { statusTable, type Shown } from './status-table.ts'
 import { cleanLine } from '../../../ui/text.ts'
-import { ageText, bytesText, countText } from '../../../ui/units.ts'
+import { bytesText, countText } from '../../../ui/units.ts'
+import { markedLine } from '../../../ui/marked-line.ts'
+import type { StatusSection } from '../../../session/status-section.ts'
 
 /** Formats the status: a headline, a table, then a line for each problem. */
-export function statusText(status: ClusterStatus, shown: Shown): string {
+export function statusText(status: ClusterStatus, shown: Shown, sections: readonly StatusSection[]): string {
   const { colors } = shown
+  const summaries = sections.flatMap((section) => section.summary?.(status) ?? []).map((text) => colors.dim(text))
   const blocks = [
-    [headline(status, colors), facts(status, colors), backupFacts(status, colors)],
+    [headline(status, colors, sections), facts(status, colors), ...summaries],
     [statusTable(status, shown)],
     [...troubles(status, colors), ...operationLines(status, colors)],
     integrityLines(status, colors),
     driftLines(status, colors),
-    [
-      ...dueLines(status, colors),
-      ...deliveryLines(status, colors),
-      ...clientLines(status, colors),
-      ...oldBackups(status, colors),
-      ...warningLines(status, colors),
-    ],
+    [...sections.flatMap((section) => section.lines(status, colors)), ...warningLines(status, colors)],
     notSeenLines(status, colors),
   ]
   return blocks
@@ -43,20 +40,12 @@ function facts({ members, raftTerm, revision, clusterId }: ClusterStatus, colors
   return colors.dim(cleanLine(known.join(' · ')))
 }
 
-function backupFacts({ backups }: ClusterStatus, colors: Colors): string {
-  if (backups === null) return ''
-  const { newest, tested } = backups
-  const age = newest === null ? 'no backup of this cluster yet' : `newest backup ${ageText(newest.ageSeconds)} old`
-  const test = tested === null ? 'no restore tested yet' : `last restore test ${ageText(tested.ageSeconds)} ago`
-  return colors.dim(`${age} · ${test}`)
-}
-
 function troubles(status: ClusterStatus, colors: Colors): string[] {
   const { members, alarms, raftTerm, deployed, brokenLinks } = status
   if (!deployed && members.every(({ health }) => health === 'stopped')) return []
   const alarmLines = (host: string | null, active: MemberStatus['alarms']): string[] =>
     (active ?? []).flatMap(({ kind, message, next }) => [
-      line('✖', host, `alarm ${kind}: ${message}`, colors),
+      markedLine('✖', host, `alarm ${kind}: ${message}`, colors),
       ...steps(next),
     ])
   const lines = members.flatMap((member) => {
@@ -65,7 +54,7 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
     return [
       ...(member.trouble === null || health === 'alarm' ? [] : [trouble(member, colors), ...steps(next)]),
       ...alarmLines(name, member.alarms),
-      ...(isBehind ? [line('!', name, `raft term ${raft.term}, the others are at ${raftTerm}`, colors)] : []),
+      ...(isBehind ? [markedLine('!', name, `raft term ${raft.term}, the others are at ${raftTerm}`, colors)] : []),
     ]
   })
   const ofNoMember = (alarms ?? []).filter(({ member }) => member === null)
@@ -76,7 +65,7 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
         : otherWay === false
           ? `, and ${to} does not reach ${from}`
           : ''
-    return line('✖', from, `does not reach the peer port of ${to}${other}`, colors)
+    return markedLine('✖', from, `does not reach the peer port of ${to}${other}`, colors)
   })
   return [...alarmLines(null, ofNoMember), ...lines, ...links]
 }
@@ -86,7 +75,7 @@ function integrityLines({ integrity }: ClusterStatus, colors: Colors): string[] 
   const { verdict, message, revision, next } = integrity
   if (verdict === 'equal') return [`${colors.green('✔')} ${message} at revision ${revision}`]
   const hashes = `hashes at revision ${revision}: ${hashesText(integrity)}`
-  return [line('✖', null, message, colors), `    ${colors.dim(cleanLine(hashes))}`, ...steps(next)]
+  return [markedLine('✖', null, message, colors), `    ${colors.dim(cleanLine(hashes))}`, ...steps(next)]
 }
 
 function steps(next: readonly string[]): string[] {
@@ -94,8 +83,8 @@ function steps(next: readonly string[]): string[] {
 }
 
 function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): string {
-  if (health === 'healthy') return line('!', name, why ?? '', colors)
-  return line('✖', name, `${health}: ${why ?? ''}`, colors)
+  if (health === 'healthy') return markedLine('!', name, why ?? '', colors)
+  return markedLine('✖', name, `${health}: ${why ?? ''}`, colors)
 }
 
 function operationLines({ operation }: ClusterStatus, colors: Colors): string[] {
@@ -104,7 +93,7 @@ function operationLines({ operation }: ClusterStatus, colors: Colors): string[] 
   const begun = [since && `since ${since}`, controller && `by ${controller}`, `seen on ${seenOn.join(', ')}`]
   const kind = runBy === undefined ? 'unfinished operation' : 'operation in progress'
   const about = [
-    line('!', null, `${kind}: ${name} (${begun.filter((part) => part !== '').join(', ')})`, colors),
+    markedLine('!', null, `${kind}: ${name} (${begun.filter((part) => part !== '').join(', ')})`, colors),
     ...(stands === null ? [] : [`    ${cleanLine(stands)}`]),
   ]
   if (runBy !== undefined) return [...about, `    wait until this run has ended: ${cleanLine(runBy)}`]
@@ -126,10 +115,10 @@ function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Color
   const alike = Map.groupBy(changes, ({ what, why, restarts }) => JSON.stringify([what, why, restarts]))
   return [
     ...refused.flatMap(({ host, message, next }) => [
-      line('±', host, `${message} (up refuses)`, colors),
+      markedLine('±', host, `${message} (up refuses)`, colors),
       ...next.map((step) => `    ${cleanLine(step)}`),
     ]),
-    ...(changes.length === 0 ? [] : [line('±', null, drifted, colors)]),
+    ...(changes.length === 0 ? [] : [markedLine('±', null, drifted, colors)]),
     ...(deployed ? [...alike.values()] : []).flatMap((same) => {
       const [first] = same
       if (first === undefined) return []
@@ -140,68 +129,9 @@ function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Color
   ]
 }
 
-function dueLines({ certificatesDue }: ClusterStatus, colors: Colors): string[] {
-  return certificatesDue.map(({ host, use, notAfter, daysLeft }) => {
-    const when = daysLeft < 0 ? colors.red('has expired') : `expires in ${countText(daysLeft, 'day')}`
-    const whose = use === 'CA' || use === 'admin' ? null : host
-    const subject = use === 'CA' ? 'the CA' : `${whose === null ? 'the ' : 'its '}${use} certificate`
-    const next = use === 'CA' ? 'etcd-deploy rotate-certs --ca' : 'etcd-deploy rotate-certs'
-    return `${line('!', whose, subject, colors)} ${when} (${notAfter.slice(0, 10)}): ${next}`
-  })
-}
-
-function clientLines({ clientCertificates = [] }: ClusterStatus, colors: Colors): string[] {
-  return clientCertificates
-    .filter(({ due }) => due)
-    .flatMap(({ client, notAfter, daysLeft, next }) => {
-      const when = daysLeft < 0 ? 'has expired' : `expires in ${countText(daysLeft, 'day')}`
-      return [
-        line('!', null, `the client certificate of ${client} ${when} (${notAfter.slice(0, 10)})`, colors),
-        `    write the next one, and copy it to the client: ${next}`,
-        `    if the client is gone: etcd-deploy certs revoke ${client}`,
-      ]
-    })
-}
-
-function deliveryLines({ deliveries = [], operation }: ClusterStatus, colors: Colors): string[] {
-  return deliveries.flatMap(({ client, host, notSeen, notAfter, daysLeft, due, differs }) => {
-    const subject = `the client certificate of ${client}`
-    if (notSeen !== null) return [line('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
-    const when = (daysLeft ?? 0) < 0 ? 'has expired' : `expires in ${countText(daysLeft ?? 0, 'day')}`
-    const expiry = `${subject} ${when} (${notAfter?.slice(0, 10)}): etcd-deploy rotate-certs --if-expiring 30d`
-    const deliver = operation === null ? ['    to deliver it: etcd-deploy up'] : []
-    return [
-      ...(due ? [line('!', host, expiry, colors)] : []),
-      ...(differs === null ? [] : [line('±', host, `${subject}: ${differs}`, colors), ...deliver]),
-    ]
-  })
-}
-
-function oldBackups({ backups }: ClusterStatus, colors: Colors): string[] {
-  if (backups === null) return []
-  const { everySeconds, testSeconds, backupDue, copyDue, testDue } = backups
-  const late = (what: string, seconds: number | null): string =>
-    line(
-      '!',
-      null,
-      `the last ${what} is missing or too old: the hosts should make one every ${ageText(seconds ?? 0)}`,
-      colors,
-    )
-  return [
-    ...(backupDue
-      ? [late('backup', everySeconds), '    to save one, and see why it fails: etcd-deploy backup now']
-      : []),
-    // Without a new backup, there is nothing to copy.
-    ...(copyDue && !backupDue
-      ? [late('copy of a backup', everySeconds), '    to copy them, and see why it fails: etcd-deploy backup now']
-      : []),
-    ...(testDue ? [late('restore test', testSeconds), '    to test one now: etcd-deploy snapshot test --latest'] : []),
-  ]
-}
-
 function warningLines({ warnings }: ClusterStatus, colors: Colors): string[] {
   return warnings.flatMap(({ host, message, next, isError }) => [
-    line(isError === true ? '✖' : '!', host, message, colors),
+    markedLine(isError === true ? '✖' : '!', host, message, colors),
     ...next.map((step) => `    ${cleanLine(step)}`),
   ])
 }
@@ -233,10 +163,4 @@ function notSeenLines({ members, drift }: ClusterStatus, colors: Colors): string
     const names = same.flatMap(({ name }) => name ?? [])
     return colors.dim(`${names.length === 0 ? '' : `${cleanLine(names.join(', '))}: `}${cleanLine(text)}`)
   })
-}
-
-const marks = { '✖': 'red', '!': 'yellow', '±': 'yellow' } as const
-
-function line(mark: keyof typeof marks, host: string | null, text: string, colors: Colors): string {
-  return `${colors[marks[mark]](mark)} ${host === null ? '' : `${colors.bold(cleanLine(host))}: `}${cleanLine(text)}`
 }

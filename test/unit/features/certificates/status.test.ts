@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
 import { makeLeaf } from '../../../../src/pki/leaf.ts'
 import type { Certificate } from '../../../../src/pki/certificate.ts'
-import { statusOf } from '../../../../src/features/status/evaluate.ts'
 import type { WireSeen } from '../../../../src/observe/network/tls-endpoints.ts'
 import { leafRequest, notBefore, sampleCa } from '../../pki/samples.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
+import { statusOf } from '../status/with-sections.ts'
 
 const secured = cluster({ tls: { mode: 'mutual' } })
 const at = layoutOf(secured)

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { statusOf } from '../../../../src/features/status/evaluate.ts'
 import { recordedVoters } from '../../../../src/features/status/recorded-voters.ts'
 import type { StatusReading } from '../../../../src/features/status/reading.ts'
 import type { ReachedHost } from '../../../../src/observe/state.ts'
 import { decideFormation } from '../../../../src/preflight/bootstrap-state.ts'
 import { lostQuorumProblems } from '../../../../src/preflight/lost-host.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
-import { statusText } from '../../../../src/features/status/text/status-text.ts'
 import { away, cluster, etcd, host, reading, stopped } from '../../observe/samples.ts'
+import { statusOf, statusText } from './with-sections.ts'
+import { isTooLateToAbort } from '../../../../src/features/status/operation.ts'
 
 const three = cluster()
 const text = (of: StatusReading): string => statusText(statusOf(of), { colors: noColors, columns: 200 })
@@ -61,9 +61,10 @@ describe('during a restore', () => {
     { operation, drift: { kind: 'seen', changes, refused: [] } },
   )
 
-  test('that was killed, the only advice is to finish it', () => {
-    expect(text(ended)).toMatch(/^✖ prod: no member runs, as snapshot restore --replace is unfinished\n[^]*finish it/)
-    expect(text(ended)).not.toMatch(/\bup\b|--abort/)
+  test('that was killed, the only advice is to finish it', async () => {
+    const shown = text({ ...ended, isTooLateToAbort: await isTooLateToAbort(ended) })
+    expect(shown).toMatch(/^✖ prod: no member runs, as snapshot restore --replace is unfinished\n[^]*finish it/)
+    expect(shown).not.toMatch(/\bup\b|--abort/)
   })
 
   test('that still runs, the only advice is to wait', () => {

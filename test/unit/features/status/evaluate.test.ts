@@ -1,8 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { DeployError } from '../../../../src/base/errors.ts'
-import { statusOf } from '../../../../src/features/status/evaluate.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
-import { statusText } from '../../../../src/features/status/text/status-text.ts'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
 import type { StatusReading } from '../../../../src/features/status/reading.ts'
 import {
@@ -17,6 +15,7 @@ import {
   stopped,
   unit,
 } from '../../observe/samples.ts'
+import { statusOf, statusText } from './with-sections.ts'
 
 const three = cluster()
 

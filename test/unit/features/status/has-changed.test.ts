@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import type { ClusterStatus, MemberStatus } from '../../../../src/features/status/model.ts'
 import { hasChanged } from '../../../../src/features/status/watch.ts'
-import { statusOf } from '../../../../src/features/status/evaluate.ts'
 import { reading } from '../../observe/samples.ts'
+import { statusOf } from './with-sections.ts'
 
 const healthy = statusOf(reading())
 const [member, ...others] = healthy.members as [MemberStatus, ...MemberStatus[]]

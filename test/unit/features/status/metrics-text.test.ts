@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
-import { statusOf } from '../../../../src/features/status/evaluate.ts'
-import { metricsText } from '../../../../src/features/status/metrics-text.ts'
 import { reading } from '../../observe/samples.ts'
+import { metricsText, statusOf } from './with-sections.ts'
 
 const status = { ...statusOf(reading()), cluster: 'a' }
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { statusOf } from '../../../../../src/features/status/evaluate.ts'
 import type { BackupJson, ListedHost } from '../../../../../src/features/backups/info/backup-model.ts'
 import { noColors } from '../../../../../src/ui/colors.ts'
-import { statusText } from '../../../../../src/features/status/text/status-text.ts'
 import { cluster, host, reading } from '../../../observe/samples.ts'
 import { backupAt, diskWith } from '../samples.ts'
 import { jobLayoutOf } from '../../../../../src/features/backups/job/layout.ts'
+import { statusOf, statusText } from '../../status/with-sections.ts'
+import { backupsSection } from '../../../../../src/features/backups/status/section.ts'
 
 const plain = cluster({ backup: { every: '6h', test: '7d' } })
 const copying = cluster({ backup: { every: '6h', copyWith: ['cp', '{file}', '/mnt/{name}'] } })
@@ -33,7 +33,8 @@ function withBackups(
   const files = new Map([...on.files, [at.timer, timer], [at.settings, timer]])
   const listed = { backups: [...backups], disk: diskWith(1000), failed: { backup: undefined, test: undefined } }
   const backupHosts = [{ host: 'node1', ...('notListed' in parts ? parts : { ...listed, ...parts }) }]
-  return statusOf(reading({ node1: host(of, 'node1', { files }) }, { cluster: of, backups, backupHosts, now }))
+  const ofSections = new Map([[backupsSection, backupHosts]])
+  return statusOf(reading({ node1: host(of, 'node1', { files }) }, { cluster: of, ofSections, now }))
 }
 
 function backup(hours: number, parts: Partial<BackupJson> = {}): BackupJson {

@@ -1,12 +1,14 @@
 import { expect, test } from 'vitest'
-import { clientCertificates } from '../../../../../src/features/clients/status/client-certificates.ts'
-import { statusOf } from '../../../../../src/features/status/evaluate.ts'
-import { metricsText } from '../../../../../src/features/status/metrics-text.ts'
+import {
+  clientCertificates,
+  clientCertificatesSection,
+} from '../../../../../src/features/clients/status/client-certificates.ts'
 import { keepHandedOut, noteExported } from '../../../../../src/pki/handed-out.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 import { reading } from '../../../observe/samples.ts'
 import { leafRequest, notBefore } from '../../../pki/samples.ts'
 import { madePki, site } from '../../certificates/certs/run.ts'
+import { metricsText, statusOf } from '../../status/with-sections.ts'
 
 const cluster = resolved(
   minimal({ tls: { clients: { app: { cn: 'app', deliver: { to: ['db1'], directory: '/d' } } } } }),
@@ -44,7 +46,8 @@ test('a renewal in pki/ counts only after the export', async () => {
 
 test('such a certificate has a metric, and the exit code 4 if it is due', async () => {
   const { store, leaf } = await issued()
-  const status = statusOf({ ...reading(), clientCertificates: clientCertificates(cluster, store, afterDays(20)) })
+  const ofSections = new Map([[clientCertificatesSection, clientCertificates(cluster, store, afterDays(20))]])
+  const status = statusOf({ ...reading(), ofSections })
   expect(status.exitCode).toBe(4)
   expect(metricsText([status])).toContain(`use="client apiserver"} ${leaf.certificate.notAfter.getTime() / 1000}\n`)
 })

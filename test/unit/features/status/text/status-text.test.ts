@@ -1,9 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { statusOf } from '../../../../../src/features/status/evaluate.ts'
 import type { ClusterStatus } from '../../../../../src/features/status/model.ts'
 import { noColors } from '../../../../../src/ui/colors.ts'
-import { statusText } from '../../../../../src/features/status/text/status-text.ts'
 import { away, cluster, metrics, reading, stopped } from '../../../observe/samples.ts'
+import { statusOf, statusText } from '../with-sections.ts'
 
 function text(status: ClusterStatus, columns = 100): string {
   return statusText(status, { colors: noColors, columns })

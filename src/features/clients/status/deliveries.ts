@@ -1,0 +1,63 @@
+import type { StatusSection } from '../../../session/status-section.ts'
+import type { Colors } from '../../../ui/colors.ts'
+import { markedLine } from '../../../ui/marked-line.ts'
+import { countText } from '../../../ui/units.ts'
+import { hasDeliveries } from '../delivery/has-deliveries.ts'
+
+export interface DeliveryStatus {
+  client: string
+  host: string
+  directory: string
+  /** Why the machine could not be read. */
+  notSeen: string | null
+  /** The expiry of the certificate on the machine. */
+  notAfter: string | null
+  daysLeft: number | null
+  /** True if it expires within 30 days. */
+  due: boolean
+  /** How the files differ from those in `pki/`, or that `reloadWith` has not succeeded. */
+  differs: string | null
+}
+
+interface Json {
+  deliveries?: DeliveryStatus[]
+}
+
+/** The certificates of clients with `deliver`, on their machines. */
+export const deliveriesSection: StatusSection<Json, DeliveryStatus[] | undefined> = {
+  readMachines: async (context) =>
+    hasDeliveries(context.cluster) ? (await import('./read-deliveries.ts')).deliveriesStatus(context) : undefined,
+  evaluate: (_, deliveries) => ({ json: deliveries === undefined ? {} : { deliveries } }),
+  needsAttention: ({ deliveries = [] }) => deliveries.some(({ due, differs }) => due || differs !== null),
+  lines: deliveryLines,
+  metrics: [
+    {
+      name: 'etcd_deploy_certificate_delivered',
+      help: '0 if the machine of a client does not answer, lacks its present files, or has not reloaded them.',
+      samples: ({ deliveries = [] }) =>
+        deliveries.map(({ host, client, notAfter, differs }) => [
+          { member: host, use: `client ${client}` },
+          Number(notAfter !== null && differs === null),
+        ]),
+    },
+  ],
+  expiries: ({ deliveries = [] }) => deliveries.map((each) => ({ ...each, use: `client ${each.client}` })),
+  certsColumn: ({ deliveries = [] }) => ({
+    daysLeft: deliveries.flatMap(({ daysLeft }) => daysLeft ?? []),
+    isDue: deliveries.some(({ due }) => due),
+  }),
+}
+
+function deliveryLines({ deliveries = [], operation }: Json & { operation: object | null }, colors: Colors): string[] {
+  return deliveries.flatMap(({ client, host, notSeen, notAfter, daysLeft, due, differs }) => {
+    const subject = `the client certificate of ${client}`
+    if (notSeen !== null) return [markedLine('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
+    const when = (daysLeft ?? 0) < 0 ? 'has expired' : `expires in ${countText(daysLeft ?? 0, 'day')}`
+    const expiry = `${subject} ${when} (${notAfter?.slice(0, 10)}): etcd-deploy rotate-certs --if-expiring 30d`
+    const deliver = operation === null ? ['    to deliver it: etcd-deploy up'] : []
+    return [
+      ...(due ? [markedLine('!', host, expiry, colors)] : []),
+      ...(differs === null ? [] : [markedLine('±', host, `${subject}: ${differs}`, colors), ...deliver]),
+    ]
+  })
+}

@@ -1,0 +1,36 @@
+import { traitsOf } from '../../engine/operation-traits.ts'
+import { reachedHosts } from '../../observe/state.ts'
+import { abortLine, unfinishedOperation } from '../../preflight/unfinished.ts'
+import { progressOf } from '../../session/operation/registry.ts'
+import type { OperationStatus } from './model.ts'
+import type { StatusReading } from './reading.ts'
+
+export function operationStatus(reading: StatusReading): OperationStatus | null {
+  const { seen, operation: local, progress, runBy } = reading
+  const operation = unfinishedOperation(seen, local)
+  if (operation === undefined) return null
+  const { name, finish, since, controller } = operation
+  const holders = reachedHosts(seen).filter(([, on]) => on.operation !== undefined)
+  const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
+  return {
+    name,
+    finish,
+    abort: reading.isTooLateToAbort === true ? null : (abortLine(operation) ?? null),
+    since,
+    controller,
+    seenOn,
+    stands: progress ?? null,
+    ...(runBy !== undefined && { runBy }),
+  }
+}
+
+/** An operation that forms a new cluster cannot be cancelled once the data of the old one is no longer in place. */
+export async function isTooLateToAbort({
+  cluster,
+  seen,
+  operation: local,
+}: Pick<StatusReading, 'cluster' | 'seen' | 'operation'>): Promise<boolean> {
+  const operation = unfinishedOperation(seen, local)
+  if (operation === undefined || traitsOf(operation).formsNewCluster !== true) return false
+  return (await progressOf(cluster, operation, seen)).kind === 'changed'
+}

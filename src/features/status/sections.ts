@@ -1,0 +1,25 @@
+import type { SeeContext } from '../../observe/hosts.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { features } from '../../session/feature.ts'
+import type { MachineContext } from '../../session/machines.ts'
+import type { StatusSection } from '../../session/status-section.ts'
+
+/** What each section has read. */
+export type SectionReadings = ReadonlyMap<StatusSection, unknown>
+
+export async function loadSections(): Promise<StatusSection[]> {
+  return (await Promise.all(features().map(async (feature) => (await feature.status?.()) ?? []))).flat()
+}
+
+export function readSections(context: SeeContext, pki: PkiStore | undefined): Promise<SectionReadings> {
+  return readEach((section) => section.read?.(context, pki))
+}
+
+export function readMachines(context: MachineContext): Promise<SectionReadings> {
+  return readEach((section) => section.readMachines?.(context))
+}
+
+async function readEach(read: (section: StatusSection) => Promise<unknown> | undefined): Promise<SectionReadings> {
+  const entries = (await loadSections()).map(async (section) => [section, await read(section)] as const)
+  return new Map((await Promise.all(entries)).filter(([, found]) => found !== undefined))
+}

@@ -1,0 +1,73 @@
+import type { Cluster, NodeName } from '../inventory/model.ts'
+import type { SeeContext } from '../observe/hosts.ts'
+import type { RejectedSource } from '../observe/network/rejected-sources.ts'
+import type { WireSeen } from '../observe/network/tls-endpoints.ts'
+import type { ObservedState } from '../observe/state.ts'
+import type { PkiStore } from '../pki/store.ts'
+import type { Colors } from '../ui/colors.ts'
+import type { MachineContext } from './machines.ts'
+
+/**
+ * The part of `status` about one subject. It has at most one of the two functions that read, and `evaluate` turns the result into its keys
+ * of the JSON. Text, exit code and metrics come from these keys alone.
+ */
+export interface StatusSection<Json = object, Found = unknown> {
+  /** Reads the hosts of the members, in parallel with the last requests of `status`. */
+  read?(context: SeeContext, pki: PkiStore | undefined): Promise<Found>
+  /** Reads other machines, from the start of `status`. This needs logins, so `--watch` repeats it only once a minute. */
+  readMachines?(context: MachineContext): Promise<Found>
+  evaluate(facts: StatusFacts, found: Found | undefined): { json: Json; warnings?: StatusWarning[] }
+  /** Returns true to make the exit code 4. */
+  needsAttention(json: Json): boolean
+  /** Returns the lines below the table, which name only problems and their fixes. */
+  lines(json: Json & { operation: object | null }, colors: Colors): string[]
+  /** Returns a line for below the headline. */
+  summary?(json: Json): string | undefined
+  /** Returns what the headline suggests instead of `up` if nothing is deployed. */
+  insteadOfUp?(json: Json): string | undefined
+  metrics?: readonly Metric<Json>[]
+  /** Returns further certificates for the metric of their expiry. */
+  expiries?(json: Json): Expiry[]
+  /** Returns what the column CERTS counts, besides the members, in the table of several clusters. */
+  certsColumn?(json: Json): { daysLeft: number[]; isDue: boolean }
+}
+
+/** What `status` itself has read. */
+export interface StatusFacts {
+  cluster: Cluster
+  seen: ObservedState
+  wire: ReadonlyMap<NodeName, WireSeen>
+  /** Members that connect to their peers from an address that their certificate does not name. */
+  rejected?: readonly RejectedSource[]
+  /** Undefined if no member has answered. */
+  clusterId: string | undefined
+  now: Date
+}
+
+export interface StatusWarning {
+  host: string | undefined
+  message: string
+  next: string[]
+  isError?: true
+  needsAttention?: true
+}
+
+/** A gauge of Prometheus. */
+export interface Metric<Json> {
+  name: string
+  help: string
+  samples(json: Json): Sample[]
+}
+
+export type Sample = [labels: Record<string, string>, value: number]
+
+export interface Expiry {
+  host: string
+  use: string
+  notAfter: string | null
+}
+
+/** Converts a time in RFC 3339 to the value of a metric. */
+export function unixSeconds(time: string): number {
+  return Math.floor(Date.parse(time) / 1000)
+}
