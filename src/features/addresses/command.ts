@@ -14,16 +14,10 @@ import { socketsProbe } from '../../observe/probe/host.ts'
 import { recoveryProbe } from './probe.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { isLoopbackHost } from '../../preflight/addresses/loopback.ts'
-import { checkMoves } from '../../preflight/addresses/new.ts'
+import { checkMoves } from './check-moves.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
-import {
-  editMoves,
-  isTakenBack,
-  refuseUnsayable,
-  takeMovesBack,
-  turnedRound,
-} from '../../session/inventory/edit-addresses.ts'
+import { editMoves, isTakenBack, refuseUnsayable, takeMovesBack, turnedRound } from './edit-inventory.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
 import { tellEndpoints } from '../../session/print-cluster.ts'

@@ -23,7 +23,7 @@ function isTlsTarget(target: string | undefined): target is TlsTarget {
   return target !== undefined && Object.hasOwn(plain, target)
 }
 
-export function withTlsStage(cluster: Cluster, target: TlsTarget): Cluster {
+function withTlsStage(cluster: Cluster, target: TlsTarget): Cluster {
   const { plain: _, ...tls } = cluster.tls
   const wanted = plain[target]
   return { ...cluster, tls: wanted === undefined ? tls : { ...tls, plain: wanted } }

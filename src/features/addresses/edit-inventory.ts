@@ -3,10 +3,10 @@ import { moveEdits } from '../../inventory/source/move-edits.ts'
 import { editInventory, type InventoryEdit } from '../../inventory/source/edit.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { sameEndpoints, type Move } from '../../inventory/move.ts'
-import { editInventoryFile, type Editing } from './edit.ts'
+import { editInventoryFile, type Editing } from '../../session/inventory/edit.ts'
 import { readText } from '../../base/text-file.ts'
-import type { Session } from '../session.ts'
-import { afterEdits } from './validate-edits.ts'
+import type { Session } from '../../session/session.ts'
+import { afterEdits } from '../../session/inventory/validate-edits.ts'
 
 /**
  * Replaces the old addresses of members in the inventory, also those that a partial edit by hand has left. With `computed`, code computes

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 
-import { editMoves } from '../../../../src/session/inventory/edit-addresses.ts'
+import { editMoves } from '../../../../src/features/addresses/edit-inventory.ts'
 import type { RunEvent } from '../../../../src/engine/events.ts'
 import { loadInventory } from '../../../../src/inventory/load.ts'
 import type { Endpoints } from '../../../../src/inventory/model.ts'
