@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
-import { copyPaths } from '../../../../../src/inventory/backup-rules.ts'
+import { copyPaths } from '../../../../../src/inventory/paths/copy-paths.ts'
 import { shellFile } from '../../../../../src/base/shell-file.ts'
 import { runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
