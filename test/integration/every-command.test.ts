@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { program } from '../../src/cli/program.ts'
 import { callable } from '../../src/cli/unknown-command.ts'
 import { runEtcdDeploy, type RunOptions } from '../instruments/run-cli.ts'
@@ -12,24 +12,18 @@ import { hideHosts, nodesInFile, untilLeaderless } from './support/lost-hosts.ts
 import { versionOn } from './support/releases.ts'
 import { differing, servedSerials } from './support/served-certificates.ts'
 import { newSite, tarballOf, type Site } from './support/site.ts'
-import { storeOf } from './support/store.ts'
 import { wholeName } from '../../src/session/command-options.ts'
 
 // The life of one cluster, in which each command is used once. The directories beside this file test each of them in depth.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const used = new Set<string>()
 let site: Site
-let hasFailed = false
 
 beforeAll(async () => {
   await labReset(hosts)
   site = await newSite({ nodes: hosts, tls: { mode: 'off' }, backup: { every: '6h' } })
 })
 afterAll(() => site.remove())
-beforeEach(({ skip, onTestFailed }) => {
-  skip(hasFailed, 'an earlier test of this cluster has failed')
-  onTestFailed(() => void (hasFailed = true))
-})
 
 test('init writes an inventory for the hosts', async () => {
   const home = join(site.folder, 'home')
@@ -77,7 +71,7 @@ test('certificates are issued, exported, revoked and renewed', async () => {
   const [issued, exported] = ['issued', 'exported'].map((to) => readFileSync(join(site.folder, to, 'app.crt'), 'utf8'))
   expect(exported).toBe(issued)
   await run('certs revoke', ['app', '--yes'])
-  expect((await storeOf(site)).leaf('app', 'client')).toBeUndefined()
+  expect(await run('certs list', ['--all', '--local'])).toMatch(/app .*revoked/)
   const before = await servedSerials(hosts)
   await run('rotate-certs')
   expect(differing(before, await servedSerials(hosts))).toHaveLength(2 * hosts.length)
@@ -148,7 +142,6 @@ test('a CA is imported, and down ends the cluster and keeps its data', async () 
 
 test('adopt takes over an etcd that was set up by hand', async () => {
   await labReset(hosts)
-  rmSync(site.pki, { recursive: true })
   await startByHand('node1', await tarballOf('3.6.16'))
   const [home, { address }] = [join(site.folder, 'home'), labHost('node1')]
   const options = { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined } }
