@@ -146,7 +146,7 @@ test('adopt takes over an etcd that was set up by hand', async () => {
   const [home, { address }] = [join(site.folder, 'home'), labHost('node1')]
   const options = { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined } }
   rmSync(join(home, 'inventory.ts'))
-  const login = ['--user', 'deploy', '--key', stateFiles.key, '--sudo']
+  const login = ['--user', 'deploy', '--key', stateFiles.key, '--sudo', 'yes']
   await run('adopt', [address, ...login, '--binaries', await tarballOf('3.6.16'), '--yes'], options)
   expect(existsSync(join(home, 'inventory.ts'))).toBe(true)
   await run('adopt', ['--convert', '--yes', '--allow-downtime', '--no-snapshot'], options)
