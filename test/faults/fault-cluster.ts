@@ -24,10 +24,10 @@ export class FaultCluster {
     return this.#site
   }
 
-  /** Forms a cluster, unless the last trial has left a usual one, or the next one forms its own. */
+  /** Forms a cluster, unless the last trial has left one, or the next one forms its own. */
   async readyFor({ resets }: Pick<Operation, 'resets'>): Promise<void> {
     if (resets && this.#expectedFiles !== undefined) return
-    if (!(await this.#isUsual())) await this.renew()
+    if (this.#site === undefined) await this.renew()
     this.#expectedFiles ??= await Promise.all(hosts.map(listFiles))
   }
 
@@ -63,13 +63,6 @@ export class FaultCluster {
   clients(without?: NodeName): Promise<Clients> {
     const places = Object.entries(this.site.inventory.nodes).map(([name, { address }]) => [name, address])
     return clientsAt(this.site, { ...Object.fromEntries(places), ...(without && { [without]: undefined }) })
-  }
-
-  /** Trials run in any order, so none may depend on the release or the addresses that an earlier one has left. */
-  async #isUsual(): Promise<boolean> {
-    const { version, nodes } = this.#site?.inventory ?? {}
-    const isAtHome = hosts.every((host) => nodes?.[host]?.address === labHost(host).address)
-    return isAtHome && version === (await newestRelease()).version
   }
 
   async files(): Promise<{ host: NodeName; expected: string; now: string }[]> {

@@ -17,6 +17,8 @@ export interface Operation {
   long?: true
   /** `begin` resets the hosts, so it needs no cluster. */
   resets?: true
+  /** Afterwards the cluster has another release, CA or address. Trials run in any order, so the next one gets a new cluster. */
+  leavesOther?: true
   /** Several changes of a host have the same name, and differ in their reasons. */
   byReason?: true
   /** The command is refused after it has finished, because there is a cluster then. */

@@ -30,6 +30,7 @@ export async function runTrial(cluster: FaultCluster, trial: Trial): Promise<Res
   try {
     await cluster.readyFor(operation)
     await runUnderLoad({ cluster, operation, trial, load, ...done })
+    if (operation.leavesOther) cluster.forget()
   } catch (error) {
     const { message, stack = message } = error as Error
     failure = stack.includes(message) ? stack : message

@@ -19,7 +19,10 @@ export interface Result {
   failure?: string
 }
 
-/** Each fault other than `kill` hits a few operations, where it does the most harm. Each event is the begin of a change. */
+/**
+ * Each fault other than `kill` hits a few operations. The events are those that begin a change, or a stage for the
+ * faults that must come before the change.
+ */
 export const otherFaults: readonly Trial[] = [
   { fault: 'Ctrl-C', operation: 'up: a change of settings', event: 5 },
   { fault: 'Ctrl-C', operation: 'member replace', event: 4 },
@@ -31,10 +34,10 @@ export const otherFaults: readonly Trial[] = [
   { fault: 'power cut', operation: 'snapshot restore', event: 4 },
   { fault: 'peers cut off', operation: 'restart', event: 3 },
   { fault: 'peers cut off', operation: 'member remove', event: 4 },
-  { fault: 'disk full', operation: 'certs revoke', event: 3 },
-  { fault: 'disk full', operation: 'rotate-certs', event: 3 },
-  { fault: 'no sudo', operation: 'start', event: 3 },
-  { fault: 'no sudo', operation: 'member add', event: 4 },
+  { fault: 'disk full', operation: 'certs revoke', event: 2 },
+  { fault: 'disk full', operation: 'rotate-certs', event: 2 },
+  { fault: 'no sudo', operation: 'start', event: 2 },
+  { fault: 'no sudo', operation: 'member add', event: 3 },
 ]
 
 /** The trials of `npm run test:faults` for these operations, the long ones first. */

@@ -22,11 +22,9 @@ export function newMoments({ moments, byReason }: Hit): (event: RunEvent) => str
       return `during ${changes.get(event.id)}`
     }
     if (event.type === 'change-end') return event.outcome === 'done' ? `after ${changes.get(event.id)}` : undefined
-    // The controller has prepared the stage, for example in pki/, but no host knows of it.
-    if (event.type === 'wave') return `before ${stage}`
     // Nothing happens between the removal of the record and the report.
     if (event.type === 'operation-step') return event.step === 'report' ? undefined : `step ${event.step}`
-    return ['lock-taken', 'record-written', 'record-removed'].includes(event.type) ? event.type : undefined
+    return event.type === 'record-written' || event.type === 'record-removed' ? event.type : undefined
   }
   return (event) => {
     const name = nameOf(event)

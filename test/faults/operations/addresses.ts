@@ -9,6 +9,7 @@ export const addressOperations: readonly Operation[] = [
   {
     command: 'change-ip',
     clients: 'served',
+    leavesOther: true,
     async begin(cluster) {
       const [before = ''] = await addressesNow(['node2'])
       const after = otherOf('node2', before)
@@ -26,6 +27,7 @@ export const addressOperations: readonly Operation[] = [
     variant: 'all addresses are gone',
     clients: 'stopped',
     long: true,
+    leavesOther: true,
     async begin(cluster) {
       const before = await addressesNow(hosts)
       const after = hosts.map((host, index) => otherOf(host, before[index] ?? ''))

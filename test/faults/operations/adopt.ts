@@ -14,6 +14,7 @@ export const adoptOperations: readonly Operation[] = [
     variant: 'convert',
     clients: 'served',
     long: true,
+    leavesOther: true,
     async begin(cluster) {
       // The certificate of these clients is valid all the time, but `pki/` disappears with our files.
       const clients = await cluster.clients()
@@ -26,6 +27,7 @@ export const adoptOperations: readonly Operation[] = [
     variant: 'revert',
     clients: 'served',
     long: true,
+    leavesOther: true,
     async begin(cluster) {
       await disguise(cluster.site)
       await expectDone(cluster.site.run(['adopt', ...convert, '--no-snapshot']))

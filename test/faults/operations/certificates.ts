@@ -33,6 +33,7 @@ export const certificateOperations: readonly Operation[] = [
     variant: 'a new CA',
     clients: 'served',
     long: true,
+    leavesOther: true,
     async begin(cluster) {
       const next = await importNextCa(cluster.site)
       return {
@@ -50,6 +51,7 @@ export const certificateOperations: readonly Operation[] = [
     variant: 'back to the old CA',
     clients: 'served',
     long: true,
+    leavesOther: true,
     async begin(cluster) {
       const { generation } = await storeOf(cluster.site)
       await importNextCa(cluster.site)

@@ -13,6 +13,7 @@ function to(from: string, release: string): Operation {
     clients: 'served',
     long: true,
     resets: true,
+    leavesOther: true,
     async begin(cluster) {
       await cluster.renew({ version: from })
       const binaries = { file: (await oneRelease(release)).tarball }

@@ -15,7 +15,7 @@ function change(host: string, what: string, why = ''): RunEvent[] {
 }
 
 function stage(name: string, ...changes: RunEvent[][]): RunEvent[] {
-  return [{ type: 'stage-begin', stage: name }, { type: 'wave', number: 1, changes: [] }, ...changes.flat()]
+  return [{ type: 'stage-begin', stage: name }, ...changes.flat()]
 }
 
 /** Returns the moments at which a chain kills a command that prints these events in each run. */
@@ -42,12 +42,10 @@ test('a command that starts from the beginning each time is killed once at each 
   expect(moments).toEqual([
     'step run',
     'record-written',
-    'before one',
     'during one · a · restart',
     'after one · a · restart',
     'during one · b · restart',
     'after one · b · restart',
-    'before two',
     'during two · a · restart',
     'after two · a · restart',
   ])
@@ -67,5 +65,5 @@ test('changes with the same name can be told apart by their reasons', async () =
 test('a chain fails if it never ends, if a run passes a new moment alive, or if no change was hit', async () => {
   await expect(chainOf(() => change('a', `attempt ${lastId}`))).rejects.toThrow('no progress')
   await expect(chainOf(() => change('a', 'restart'), { isKilled: false })).rejects.toThrow('the next moment is during')
-  expect(() => expectChangesHit(['lock-taken', 'before one'])).toThrow('the changes during which a run was killed')
+  expect(() => expectChangesHit(['step run', 'record-written'])).toThrow('the changes during which a run was killed')
 })
