@@ -96,6 +96,14 @@ export function combineErrors(errors: readonly DeployError[], message: string): 
   return errors.length === 1 && first !== undefined ? first : new DeployErrors(message, [...errors])
 }
 
+/** The facts of an error that is only reported. A general code would name an exit code that the command does not have. */
+export function warningOf(
+  error: DeployError,
+): Pick<DeployError, 'host' | 'message' | 'next'> & Pick<ErrorFacts, 'code'> {
+  const { host, message, next } = error
+  return { code: specificCode(error), host, message, next }
+}
+
 /** Returns the code, unless it only repeats the exit code. */
 export function specificCode({ code }: Pick<ErrorFacts, 'code'>): string | undefined {
   return code === undefined || Object.hasOwn(exitCode, code) ? undefined : code

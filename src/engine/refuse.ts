@@ -1,4 +1,4 @@
-import { combineErrors, specificCode } from '../base/errors.ts'
+import { combineErrors, warningOf } from '../base/errors.ts'
 import type { Emit } from './events.ts'
 import type { Problem } from './problem.ts'
 
@@ -9,8 +9,7 @@ export function refuse(
   summary?: string,
 ): void {
   for (const { warning, error } of problems) {
-    const { host, message, next } = error
-    if (warning !== undefined) context.emit({ type: 'warning', code: specificCode(error), message, next, host })
+    if (warning !== undefined) context.emit({ type: 'warning', ...warningOf(error) })
   }
   const errors = problems.filter((problem) => problem.warning === undefined).map((problem) => problem.error)
   if (errors.length === 0) return

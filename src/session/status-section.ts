@@ -45,6 +45,7 @@ export interface StatusFacts {
 }
 
 export interface StatusWarning {
+  code?: string | undefined
   host: string | undefined
   message: string
   next: string[]

@@ -3,6 +3,7 @@ import { checkServerIdentity, type TLSSocket } from 'node:tls'
 
 import pLimit from 'p-limit'
 
+import { DeployError } from '../../base/errors.ts'
 import type { Host } from '../../host/host.ts'
 import type { Node } from '../../inventory/model.ts'
 import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
@@ -100,6 +101,7 @@ function refuseInvalid(secure: TLSSocket, address: string): void {
 const ofTimeOrNames = new Set(['CERT_NOT_YET_VALID', 'CERT_HAS_EXPIRED', 'ERR_TLS_CERT_ALTNAME_INVALID'])
 
 function wordsOf(error: unknown): string {
+  if (error instanceof DeployError) return error.message
   const { name, message, code } = error as NodeJS.ErrnoException
   if (name === 'TimeoutError' || name === 'AbortError') return 'no answer within 5 s'
   return code === undefined || message.includes(code) ? message : `${code}: ${message}`

@@ -54,6 +54,8 @@ export interface LoadResult {
 }
 
 export interface Finding {
+  /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
+  code?: string | undefined
   host: string | null
   message: string
   next: string[]

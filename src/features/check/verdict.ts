@@ -1,3 +1,4 @@
+import { warningOf } from '../../base/errors.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { quotaOf } from '../../etcd/quota.ts'
 import { timingOf } from '../../etcd/settings/setting-rules.ts'
@@ -154,6 +155,6 @@ function littleSpace({ seen }: Measured, { node, hardware: { data } }: MeasuredH
   return [{ host: node.name, message, next: ['make the disk larger, or lower quota-backend-bytes'] }]
 }
 
-function findingOf({ error: { host, message, next } }: Problem): Finding {
-  return { host: host ?? null, message, next }
+function findingOf({ error }: Problem): Finding {
+  return { ...warningOf(error), host: error.host ?? null }
 }

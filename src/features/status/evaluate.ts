@@ -136,7 +136,7 @@ function driftStatus({ drift }: StatusReading): DriftStatus {
   const changes = drift.changes.map(({ takesDown, host, what, why }) => {
     return { host, what, why, restarts: takesDown !== undefined }
   })
-  const refused = drift.refused.map(({ host, message, next }) => ({ host: host ?? null, message, next }))
+  const refused = drift.refused.map(({ code, host, message, next }) => ({ code, host: host ?? null, message, next }))
   return { notSeen: null, changes, refused }
 }
 

@@ -44,6 +44,8 @@ export interface ClusterStatus {
   /** Null if the inventory sets no `backup`, or if no host could be read. */
   backups: BackupsStatus | null
   warnings: {
+    /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
+    code?: string | undefined
     host: string | null
     message: string
     next: string[]
@@ -127,5 +129,5 @@ export interface DriftStatus {
   /** The changes that `up` would make. */
   changes: { host: string; what: string; why: string; restarts: boolean }[]
   /** The reasons why `up` would refuse. */
-  refused: { host: string | null; message: string; next: string[] }[]
+  refused: { code: string; host: string | null; message: string; next: string[] }[]
 }

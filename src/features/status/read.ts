@@ -1,3 +1,4 @@
+import { warningOf } from '../../base/errors.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { starterText } from '../../etcd/found-member.ts'
@@ -100,11 +101,11 @@ export async function readStatus(
     )
     if (!serves && state === 'stopped') return []
     const does = serves ? 'still serves clients' : state === 'runs' ? 'still runs' : 'may still run'
-    const { host, message, next } = endedWarning(cluster, member, does)
-    return { host, message, next, ...(member.gone === true && does !== 'may still run' && { isError: true as const }) }
+    const warning = warningOf(endedWarning(cluster, member, does))
+    return { ...warning, ...(member.gone === true && does !== 'may still run' && { isError: true as const }) }
   })
   const local = hasEndedElsewhere(seen, operation) ? undefined : operation
-  const allWarnings = [...warnings.map(({ host, message, next }) => ({ host, message, next })), ...ofEnded]
+  const allWarnings = [...warnings.map(warningOf), ...ofEnded]
   return {
     cluster,
     seen,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { warningOn } from '../../../src/engine/problem.ts'
 import { refuse } from '../../../src/engine/refuse.ts'
 import { DeployError } from '../../../src/base/errors.ts'
 
@@ -30,4 +31,17 @@ test.each([
 
 test('warnings do not refuse the run', () => {
   expect(refused([{ ...first!, warning: true }])).toBeUndefined()
+})
+
+test('a warning has a code only if it is a specific one', () => {
+  const events: object[] = []
+  const warnings = [
+    warningOn('node1', { code: 'disk-slow', message: 'slow' }),
+    warningOn('node2', { message: 'other' }),
+  ]
+  refuse({ emit: (event) => events.push(event), changed: new Set() }, warnings)
+  expect(events).toEqual([
+    { type: 'warning', code: 'disk-slow', host: 'node1', message: 'slow', next: [] },
+    { type: 'warning', host: 'node2', message: 'other', next: [] },
+  ])
 })

@@ -29,7 +29,8 @@ export async function confirmReplacing(now: Situation, source: Source, options: 
     const deleted = checkDeletedData(cluster, seen)
     if (saved === undefined) refuse(session, deleted)
     else
-      for (const { error } of asWarnings(deleted)) emit({ type: 'warning', host: error.host, message: error.message })
+      for (const { error } of asWarnings(deleted))
+        emit({ type: 'warning', code: error.code, host: error.host, message: error.message })
     const loss = lossText({
       restored: {
         kind: source.kind,

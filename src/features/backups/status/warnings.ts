@@ -1,3 +1,4 @@
+import { warningOf } from '../../../base/errors.ts'
 import { quoteFileName } from '../../../base/quote.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import type { Backup } from '../../../inventory/model.ts'
@@ -26,13 +27,9 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
   // One failed run is no emergency: the next one may succeed before the newest backup is too old.
   const others = [...each(futureDates), ...listed.flatMap((host) => failedRuns(service.name, host))]
   return [
-    ...urgent.map((problem) => ({ ...warningOf(problem), needsAttention: true as const })),
-    ...others.map(warningOf),
+    ...urgent.map(({ error }) => ({ ...warningOf(error), needsAttention: true as const })),
+    ...others.map(({ error }) => warningOf(error)),
   ]
-}
-
-function warningOf({ error: { host, message, next } }: Problem): StatusWarning {
-  return { host, message, next }
 }
 
 function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId: string | undefined): Problem[] {

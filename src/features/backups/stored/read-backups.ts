@@ -1,6 +1,6 @@
 import { hostOf } from '../../../engine/observe.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
-import { DeployError, usageError } from '../../../base/errors.ts'
+import { DeployError, usageError, warningOf } from '../../../base/errors.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
@@ -17,8 +17,7 @@ type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 /** Reads the backups on all hosts that can be reached, the newest first. Warns about hosts whose backups cannot be listed. */
 export async function readBackups(session: Context & Pick<Session, 'emit'>): Promise<BackupJson[]> {
   const hosts = await readBackupHosts(session)
-  for (const { error } of listingWarnings(hosts))
-    session.emit({ type: 'warning', host: error.host, message: error.message, next: error.next })
+  for (const { error } of listingWarnings(hosts)) session.emit({ type: 'warning', ...warningOf(error) })
   return backupsOn(hosts)
 }
 

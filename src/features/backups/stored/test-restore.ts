@@ -57,7 +57,7 @@ export async function testBeforeRestore(session: Session, tested: Tested): Promi
     session.emit({ type: 'note', message: await testRestore(session, tested) })
   } catch (error) {
     if (!(error instanceof CannotTest)) throw error
-    session.emit({ type: 'warning', host: error.host, message: error.message })
+    session.emit({ type: 'warning', code: error.code, host: error.host, message: error.message })
   }
 }
 

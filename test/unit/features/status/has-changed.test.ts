@@ -35,7 +35,10 @@ test.each<[string, ClusterStatus]>([
   ['a new version', withMember({ version: '3.7.3' })],
   ['an alarm', withMember({ alarms: [{ kind: 'NOSPACE', message: 'full', next: [] }] })],
   ['an election', { ...healthy, raftTerm: (healthy.raftTerm ?? 0) + 1 }],
-  ['drift', { ...healthy, drift: { ...healthy.drift, refused: [{ host: null, message: 'no', next: [] }] } }],
+  [
+    'drift',
+    { ...healthy, drift: { ...healthy.drift, refused: [{ code: 'refused', host: null, message: 'no', next: [] }] } },
+  ],
   ['a warning', withWarning('something')],
 ])('%s: changed', (_, after) => {
   expect(hasChanged(healthy, after)).toBe(true)
