@@ -78,6 +78,7 @@ function memberWanted(
     envOnceFormed: textFile(at.env, env('existing').text, readable),
     unit: textFile(at.unit, unit, { mode: 0o644, owner: 'root', group: 'root' }),
     featureFiles,
+    // oxlint-disable-next-line typescript/no-deprecated
     backup: featureFiles['backups'] ?? [],
     environment: now.environment,
   }
