@@ -44,8 +44,8 @@ export interface Begun {
   follow?: true
   /** The only host that a fault may hit, because the others are lost. */
   survivor?: NodeName
-  /** Checks the result of the command and restores a healthy cluster. */
-  end?: () => Promise<void>
+  /** Checks the result of the command and restores a healthy cluster. `runs`: how often the command was started. */
+  end?: (runs: number) => Promise<void>
 }
 
 /** For example `up: a change of settings`. */

@@ -78,7 +78,7 @@ async function runUnderLoad(tried: Tried): Promise<void> {
   expectFinished(tried)
   if (isChain) expectChangesHit(hits)
   const needless = await elections?.needless()
-  await begun.end?.()
+  await begun.end?.(runs.length)
   const report = await load.stop()
   if (report !== undefined) await expectServed(report, elections, needless)
   await expectIntact(cluster, trialName(trial), { hasBooted: trial.fault === 'power cut' })

@@ -54,11 +54,11 @@ export const maintenanceOperations: readonly Operation[] = [
           '-c',
           `pgrep -cx etcd >>${log} || :`,
         ],
-        async end() {
+        async end(runs) {
           await endReboots()
           await hostOutput('node2', 'test ! -e /run/reboot-required')
-          // The member was stopped each time, and a command that was cut off runs again.
-          expect(await hostOutput('node2', `cat ${log}; rm ${log}`)).toMatch(/^(0\n){1,3}$/)
+          // The member was stopped each time, and no run has started the command twice.
+          expect(await hostOutput('node2', `cat ${log}; rm ${log}`)).toMatch(new RegExp(`^(0\n){1,${runs}}$`))
         },
       }
     },
