@@ -35,6 +35,15 @@ const withoutParts: Plugin = {
   },
 }
 
+/** A command that imports one name from the `api.ts` of a feature loads only the file with that name. */
+const featureApis: Plugin = {
+  name: 'api.ts of features',
+  transform: {
+    filter: { id: /\/src\/features\/[^/]+\/api\.ts$/ },
+    handler: () => ({ moduleSideEffects: false }),
+  },
+}
+
 /**
  * By its API, as the command line prints a table of all chunks to whoever installs this.
  * A command that loads hundreds of small modules spends half of its start on finding them. Entries share their chunks, so that what an
@@ -44,7 +53,7 @@ await build({
   input: { main: 'src/cli/main.ts', index: 'src/index.ts' },
   platform: 'node',
   logLevel: 'warn',
-  plugins: [shellFiles, withoutParts, thirdPartyLicenses('licenses.txt')],
+  plugins: [shellFiles, withoutParts, featureApis, thirdPartyLicenses('licenses.txt')],
   // ssh2 reads it when it is loaded
   transform: { define: { __dirname: 'import.meta.dirname' } },
   resolve: { alias: { 'etcd-deploy': resolve(import.meta.dirname, '../src/index.ts') } },

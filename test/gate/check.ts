@@ -18,6 +18,7 @@ const types = ['--noEmit', '--incremental', '--tsBuildInfoFile', 'node_modules/.
 const ended = await Promise.all([
   check('types', tool('tsc', types)),
   code.length > 0 && check('lint', tool('oxlint', ['--deny-warnings', ...code])),
+  code.length > 0 && check('imports', () => run(process.execPath, ['test/imports/main.ts'])),
   scripts.length > 0 && check(`shellcheck of ${scripts.length} scripts`, () => shellcheck(scripts)),
   changed.length > 0 && check('format', tool('oxfmt', ['--check', '--no-error-on-unmatched-pattern', ...changed])),
   tests.length > 0 &&

@@ -23,6 +23,7 @@ import { namedInventory } from '../../session/options.ts'
 import { tellEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded, reachedAt } from '../../session/operation/recorded-places.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import type { LocalCluster } from '../../session/load-cluster.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
 import { movesOf, wishesOf, type AddressArguments } from './arguments.ts'
@@ -37,7 +38,7 @@ export interface ChangeIpOptions extends OperationOptions, AddressArguments {}
 
 /** Changes addresses, ports or DNS names of members. Reads their current ones from the hosts and from etcd. */
 export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
-  const reachAlso = async ({ cluster, state }: Pick<Session, 'cluster' | 'state'>) => {
+  const reachAlso = async ({ cluster, state }: LocalCluster) => {
     const recorded = await state.record.read()
     const moves =
       recorded?.name === operationName

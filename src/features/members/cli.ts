@@ -39,7 +39,7 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
       const { memberReplace } = await import('./replace.ts')
       end(
         await memberReplace(name, options, async (found) =>
-          (await import('../adoption/replacement.ts')).confirmReplacement(found, name, options),
+          (await import('../adoption/api.ts')).confirmReplacement(found, name, options),
         ),
       )
     })

@@ -4,14 +4,12 @@ import { isMoot, byHand, toBeFeared } from '../../preflight/pending-cleanup.ts'
 import type { RemovedMember } from '../../desired/state.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { setAsideAt } from '../../observe/archived-data.ts'
+import type { LocalCluster } from '../../session/load-cluster.ts'
 import type { Session } from '../../session/session.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
 /** Reads from `pki/` the removed member of this name, if its host still needs a cleanup. */
-export async function pendingCleanup(
-  { cluster, state }: Pick<Session, 'cluster' | 'state'>,
-  name: NodeName,
-): Promise<Left | undefined> {
+export async function pendingCleanup({ cluster, state }: LocalCluster, name: NodeName): Promise<Left | undefined> {
   const store = await state.openPki()
   return store?.left.find((left) => left.node.name === name && !isMoot(cluster, left))
 }

@@ -4,15 +4,13 @@ import { seeHosts } from '../../observe/hosts.ts'
 import { reached } from '../../observe/state.ts'
 import { isSamePlace, type EndedMember } from '../../pki/state.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
-import { endMembers } from '../cluster/down/end-members.ts'
+import { endMembers } from '../cluster/api.ts'
 import { forgetHost } from '../../session/forget-ended.ts'
+import type { LocalCluster } from '../../session/load-cluster.ts'
 import type { Session } from '../../session/session.ts'
 
 /** Finds a member that `recover` has left out. If a new host has its name now, only its address identifies it. */
-export async function goneNamed(
-  { cluster, state }: Pick<Session, 'cluster' | 'state'>,
-  word: string,
-): Promise<EndedMember | undefined> {
+export async function goneNamed({ cluster, state }: LocalCluster, word: string): Promise<EndedMember | undefined> {
   const store = await state.openPki()
   const namesakes = [
     ...cluster.nodes,

@@ -10,7 +10,7 @@ import { reached, type ObservedState } from '../../observe/state.ts'
 import { checkUnfinished } from '../../preflight/unfinished.ts'
 import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
-import { duringAdoption } from '../adoption/during-adoption.ts'
+import { duringAdoption } from '../adoption/api.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { beginOperation, reachedAmid } from '../../session/operation/record.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
@@ -25,6 +25,7 @@ import {
   type Plan,
 } from '../../session/operation/run.ts'
 import { runStages } from '../../session/run-stages.ts'
+import type { LocalCluster } from '../../session/load-cluster.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { addPendingCleanup, pendingCleanup, removePendingCleanup, reportCleanup } from './pending-cleanup.ts'
 import { removeFromInventory, returnToInventory } from '../../session/inventory/remove-nodes.ts'
@@ -39,7 +40,7 @@ const operationName = 'member remove'
 
 /** Removes a member permanently and cleans up its host. If the host is unreachable, the same command cleans it up later. */
 export function memberRemove(word: string, options: OperationOptions): Promise<ExitCode> {
-  const reachAlso = async (local: Pick<Session, 'cluster' | 'state'>) => {
+  const reachAlso = async (local: LocalCluster) => {
     const { cluster } = local
     const gone = await goneNamed(local, word)
     if (gone !== undefined) return goneTarget(cluster, gone)
@@ -86,7 +87,7 @@ async function undo(session: Session, record: OperationRecord): Promise<void> {
 }
 
 /** Reads on the controller which member an unfinished removal is about, or whose host still needs a cleanup. */
-async function recordedTarget(session: Pick<Session, 'cluster' | 'state'>, word: string) {
+async function recordedTarget(session: LocalCluster, word: string) {
   const local = await session.state.record.read()
   const unfinished = local?.name === operationName ? leaverRecorded(local) : undefined
   const cleanup = await pendingCleanup(session, word)

@@ -10,11 +10,10 @@ import { reached, type ObservedState } from '../../observe/state.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { checkQuorumToReplace, withoutList } from '../../preflight/quorum/members.ts'
 import { nodeProblems } from '../../preflight/membership.ts'
-import { checkMoves } from '../addresses/check-moves.ts'
+import { checkMoves, editMoves, refuseUnsayable, takeMovesBack } from '../addresses/api.ts'
 import { memberNamed } from './removed-member.ts'
 import { notConfirmed } from '../../session/confirm.ts'
-import { duringAdoption, type ConfirmFound } from '../adoption/during-adoption.ts'
-import { editMoves, refuseUnsayable, takeMovesBack } from '../addresses/edit-inventory.ts'
+import { duringAdoption, type ConfirmFound } from '../adoption/api.ts'
 import { nodeNamed } from '../../session/inventory/find-node.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
@@ -22,6 +21,7 @@ import { refuseEarly } from '../../session/preflight-run.ts'
 import { tellEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded } from '../../session/operation/recorded-places.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import type { LocalCluster } from '../../session/load-cluster.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { amongMembers } from '../../session/without-new-nodes.ts'
 import { readHashes } from '../../observe/integrity/read-hashes.ts'
@@ -40,7 +40,7 @@ const operationName = 'member replace'
 
 /** Replaces a dead, wiped or damaged member: removes it from the cluster, then adds it again as a new one. */
 export function memberReplace(name: string, options: ReplaceOptions, confirmFound?: ConfirmFound): Promise<ExitCode> {
-  const reachAlso = async ({ cluster, state }: Pick<Session, 'cluster' | 'state'>) => {
+  const reachAlso = async ({ cluster, state }: LocalCluster) => {
     if (options.abort === true) return new Map()
     const recorded = await state.record.read()
     const node = nodeNamed(cluster, name)

@@ -6,10 +6,7 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../observe/member-data.ts'
 import { isHealthy, memberList, memberOfNode } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
-import { startOver } from '../backups/restore/form.ts'
-import { namesOf } from '../backups/restore/members.ts'
-import type { Restoration } from '../backups/restore/recorded.ts'
-import { checkSameMembers } from '../backups/restore/situation.ts'
+import { checkSameMembers, namesOf, startOver, type Restoration } from '../backups/api.ts'
 
 /** No flag overrides this check: a second cluster beside a working one would split the writes of the clients. */
 export function checkNoLeader({ service }: Cluster, seen: ObservedState): Problem[] {

@@ -1,7 +1,7 @@
 import type { ExitCode } from '../../base/errors.ts'
 import { seeHosts } from '../../observe/hosts.ts'
 import { runOperation, type OperationOptions } from '../../session/operation/run.ts'
-import { keepingOldCluster, remainderOf } from '../backups/restore/old-cluster.ts'
+import { keepingOldCluster, remainderOf } from '../backups/api.ts'
 import { withSession } from '../../session/session.ts'
 import { planRecovery } from './plan.ts'
 import { operationName } from './operation-name.ts'

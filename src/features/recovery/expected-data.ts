@@ -1,8 +1,7 @@
 import { compareVersions } from '../../etcd/releases/versions.ts'
 import { pushedVersion } from '../../observe/pushed-version.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import type { SnapshotFacts } from '../backups/restore/snapshot-fits.ts'
-import { largestDatabase } from '../backups/restore/database-sizes.ts'
+import { largestDatabase, type SnapshotFacts } from '../backups/api.ts'
 import type { Session } from '../../session/session.ts'
 import { readable, type Found } from './sources.ts'
 

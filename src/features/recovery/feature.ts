@@ -7,7 +7,7 @@ export const recovery: Feature = {
   operations: {
     [operationName]: {
       formsNewCluster: true,
-      load: async () => (await import('../backups/restore/recorded.ts')).recordedRestoration,
+      load: async () => (await import('../backups/api.ts')).recordedRestoration,
     },
   },
 }

@@ -11,25 +11,34 @@ import { notConfirmed } from '../../session/confirm.ts'
 import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
 import type { Found, Plan } from '../../session/operation/run.ts'
 import { namedInventory } from '../../session/options.ts'
-import { checkRestore } from '../backups/restore/checks.ts'
-import { formCluster } from '../backups/restore/form.ts'
-import { checkGone, checkSilent, confirmGone, namedGone } from '../backups/restore/gone.ts'
-import { namesOf } from '../backups/restore/members.ts'
-import { checkOldMembers, warnOfReplaced } from '../backups/restore/old-cluster.ts'
-import { checkSameCa, presentClusterId, updateOlderPki } from '../backups/restore/older-pki.ts'
 import {
+  checkGone,
+  checkOldMembers,
+  checkRestore,
+  checkSameCa,
+  checkSilent,
+  confirmGone,
+  formCluster,
   goneOption,
   isRaised,
+  namedGone,
+  namesOf,
+  presentClusterId,
+  raiseFor,
   recordOf,
   refuseLiveRun,
   reportNewCluster,
+  rescueWrites,
+  restorationOf,
+  revisionsText,
+  situationOf,
+  updateOlderPki,
   warnOfCount,
+  warnOfReplaced,
   withoutGoneNodes,
-} from '../backups/restore/plan.ts'
-import { restorationOf, type Restoration } from '../backups/restore/recorded.ts'
-import { raiseFor, revisionsText } from '../backups/restore/revision.ts'
-import { situationOf, type Situation } from '../backups/restore/situation.ts'
-import { rescueWrites } from '../backups/restore/start-over.ts'
+  type Restoration,
+  type Situation,
+} from '../backups/api.ts'
 import type { Session } from '../../session/session.ts'
 import { checkHostsAreLeft, checkNoLeader, checkQuorumIsLost, checkSameRecovery, checkStillStopped } from './checks.ts'
 import { noChoice, sourceText } from './choose.ts'

@@ -12,19 +12,25 @@ import {
 } from '../../etcd/snapshot/snapshot-status.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
-import { isRead } from '../backups/restore/snapshot-fits.ts'
-import { backupRemarks, newestGood } from '../backups/stored/choose-backup.ts'
-import { fetchTested } from '../backups/stored/fetch-backup.ts'
-import { readBackups, type BackupJson } from '../backups/stored/read-backups.ts'
-import { checkRestore } from '../backups/restore/checks.ts'
-import { copyDatabase, copyPath } from '../backups/restore/copy-database.ts'
-import { LiveSum } from '../backups/restore/live-sum.ts'
-import { survivorsOf } from '../backups/restore/members.ts'
-import type { DataFile } from '../backups/restore/recorded.ts'
-import { copyWithChecksum, testFile } from '../backups/restore/test-file.ts'
+import {
+  backupRemarks,
+  checkRestore,
+  copyDatabase,
+  copyPath,
+  copyWithChecksum,
+  fetchTested,
+  isRead,
+  LiveSum,
+  newestGood,
+  readBackups,
+  survivorsOf,
+  testFile,
+  unpackedSnapshot,
+  type BackupJson,
+  type DataFile,
+} from '../backups/api.ts'
 import type { Session } from '../../session/session.ts'
 import { withLocks } from '../../session/with-locks.ts'
-import { unpackedSnapshot } from '../backups/snapshot/unpack.ts'
 import { chooseSource, sourceText, type Source } from './choose.ts'
 import { settleSurvivors } from './survivors.ts'
 

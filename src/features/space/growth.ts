@@ -1,5 +1,4 @@
-import { clockToleranceMs } from '../backups/info/parse-backups.ts'
-import type { BackupJson } from '../backups/stored/read-backups.ts'
+import { clockToleranceMs, type BackupJson } from '../backups/api.ts'
 import type { Database } from './databases.ts'
 
 const dayMs = 86_400_000

@@ -1,10 +1,9 @@
-import type { ClientCertificateStatus } from '../clients/status/client-certificates.ts'
+import type { ClientCertificateStatus, DeliveryStatus } from '../clients/api.ts'
 import type { AlarmStatus, ClusterAlarm } from '../../observe/cluster-alarms.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 import type { CertificateStatus } from '../../observe/member-certificates.ts'
-import type { BackupsStatus } from '../backups/status/ages.ts'
-import type { CertificateDue } from '../certificates/status.ts'
-import type { DeliveryStatus } from '../clients/status/deliveries.ts'
+import type { BackupsStatus } from '../backups/api.ts'
+import type { CertificateDue } from '../certificates/api.ts'
 
 /**
  * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time. `v` increases with

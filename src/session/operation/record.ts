@@ -4,6 +4,7 @@ import type { Intent } from '../../engine/intent.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { NodeName, SshTarget } from '../../inventory/model.ts'
+import type { LocalCluster } from '../load-cluster.ts'
 import type { Session } from '../session.ts'
 import { movesRecorded, reachedAt } from './recorded-places.ts'
 import { ownUser } from '../../base/own-user.ts'
@@ -30,10 +31,7 @@ export function suspendIfPossible(other: OperationRecord): OperationRecord | 'in
 }
 
 /** Returns the old and the new SSH addresses of hosts that an unfinished or suspended operation moves. */
-export async function reachedAmid({
-  cluster,
-  state,
-}: Pick<Session, 'cluster' | 'state'>): Promise<Map<NodeName, readonly SshTarget[]>> {
+export async function reachedAmid({ cluster, state }: LocalCluster): Promise<Map<NodeName, readonly SshTarget[]>> {
   const recorded = await state.record.read()
   const moving = recorded?.suspended ?? recorded
   return reachedAt(cluster, moving && traitsOf(moving).movesHosts ? movesRecorded(moving) : [])

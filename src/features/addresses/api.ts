@@ -1,0 +1,3 @@
+/** What other features may import from this one. */
+export { checkMoves } from './check-moves.ts'
+export { editMoves, refuseUnsayable, takeMovesBack } from './edit-inventory.ts'

@@ -1,0 +1,3 @@
+/** What other features may import from this one. */
+export type { ClientCertificateStatus } from './status/client-certificates.ts'
+export type { DeliveryStatus } from './status/deliveries.ts'
