@@ -15,58 +15,103 @@ import { expectDone, problemText } from '../support/run-events.ts'
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']
 const ssl = '/etc/etcd/ssl'
 
-afterAll(() => labReset(['node4', 'node5', 'node6']))
-
-// Each test has its own hosts.
+// A conversion mostly waits, so both groups run at once, on different hosts.
 describe('a converted member equals the found one', { concurrent: true, timeout: 400_000 }, () => {
-  test('an etcd on localhost stays there, and its data in /root must move first', async (context) => {
-    const host = 'node4'
-    const site = await oneMember(context, host, '3.5.30', ['--data-dir /root/etcd', '--wal-dir='])
-    const { run, answer } = await site.look()
-    expect(run.code, run.stdout).toBe(0)
-    expect(answer?.obstacles.map(({ message }) => message)).toEqual([expect.stringContaining('data is in /root/etcd')])
-    await expectDone(site.run('status'))
-    await expectDone(site.run('snapshot save', 'found.db'))
-    const refused = await site.run('adopt --convert', ...alone)
-    expect([refused.code, problemText(refused)]).toEqual([3, expect.stringContaining('to /var/lib/etcd-main')])
+  const host = 'node4'
+  afterAll(() => labReset([host]))
 
-    await hostOutput(host, 'systemctl stop etcd; mv /root/etcd /var/lib/etcd-main')
-    await runEtcd(host, ['--data-dir /var/lib/etcd-main'])
-    await expectDone(site.run('adopt --convert', ...alone))
-    expect(await sockets(host)).toEqual(['127.0.0.1:2379', '127.0.0.1:2380'])
-    await expectDone(site.run('plan --detailed-exitcode'))
-  })
+  test(
+    'an etcd on localhost stays there, and its data in /root must move first',
+    { concurrent: false },
+    async (context) => {
+      const site = await oneMember(context, host, '3.5.30', ['--data-dir /root/etcd', '--wal-dir='])
+      const { run, answer } = await site.look()
+      expect(run.code, run.stdout).toBe(0)
+      expect(answer?.obstacles.map(({ message }) => message)).toEqual([
+        expect.stringContaining('data is in /root/etcd'),
+      ])
+      await expectDone(site.run('status'))
+      await expectDone(site.run('snapshot save', 'found.db'))
+      const refused = await site.run('adopt --convert', ...alone)
+      expect([refused.code, problemText(refused)]).toEqual([3, expect.stringContaining('to /var/lib/etcd-main')])
 
-  test('3.3 still demands certificates, and a change of access needs its own option', async (context) => {
-    const host = 'node5'
-    const { address } = labHost(host)
-    const flags = [
-      '--data-dir /var/lib/etcd --enable-v2=false',
-      `--listen-client-urls https://${address}:2379 --advertise-client-urls https://0.0.0.0:2379`,
-      `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --ca-file ${ssl}/ca.crt`,
-    ]
-    const site = await oneMember(context, host, '3.3.25', flags, async () => {
-      const ca = await newOpensslCa('/CN=found CA', 800)
-      await installCertificates(host, ca, [address, 'localhost'])
-    })
-    const { run, answer } = await site.look()
-    expect(answer?.obstacles, run.stdout).toEqual([])
-    const refused = await site.runPlain('adopt --convert', ...alone)
-    expect(refused.code, refused.stderr).toBe(3)
-    expect(refused.stderr).toMatch(
-      /advertised client URLs \(!\) +https:\/\/0\.0\.0\.0:2379 +https:[^]*no member was changed[^]*--allow-access-changes/,
-    )
-    await hostOutput(host, 'systemctl is-active etcd && test ! -e /etc/etcd-main')
+      await hostOutput(host, 'systemctl stop etcd; mv /root/etcd /var/lib/etcd-main')
+      await runEtcd(host, ['--data-dir /var/lib/etcd-main'])
+      await expectDone(site.run('adopt --convert', ...alone))
+      expect(await sockets(host)).toEqual(['127.0.0.1:2379', '127.0.0.1:2380'])
+      await expectDone(site.run('plan --detailed-exitcode'))
+    },
+  )
 
-    await expectDone(site.run('adopt --convert', ...alone, '--allow-access-changes'))
-    expect(await sockets(host)).toEqual([`${address}:2379`, '127.0.0.1:2380'])
-    const read = `ETCDCTL_API=3 etcdctl --endpoints https://${address}:2379 --cacert ${ssl}/ca.crt get a`
-    expect((await onHost(host, read)).code).not.toBe(0)
-    await hostOutput(host, `${read} --cert ${ssl}/etcd.crt --key ${ssl}/etcd.key`)
-    expect(await environment(host)).toContain('ETCD_ENABLE_V2=false')
-    await expectDone(site.run('status'))
-  })
+  test(
+    '3.3 still demands certificates, and a change of access needs its own option',
+    { concurrent: false },
+    async (context) => {
+      const { address } = labHost(host)
+      const flags = [
+        '--data-dir /var/lib/etcd --enable-v2=false',
+        `--listen-client-urls https://${address}:2379 --advertise-client-urls https://0.0.0.0:2379`,
+        `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --ca-file ${ssl}/ca.crt`,
+      ]
+      const site = await oneMember(context, host, '3.3.25', flags, async () => {
+        const ca = await newOpensslCa('/CN=found CA', 800)
+        await installCertificates(host, ca, [address, 'localhost'])
+      })
+      const { run, answer } = await site.look()
+      expect(answer?.obstacles, run.stdout).toEqual([])
+      const refused = await site.runPlain('adopt --convert', ...alone)
+      expect(refused.code, refused.stderr).toBe(3)
+      expect(refused.stderr).toMatch(
+        /advertised client URLs \(!\) +https:\/\/0\.0\.0\.0:2379 +https:[^]*no member was changed[^]*--allow-access-changes/,
+      )
+      await hostOutput(host, 'systemctl is-active etcd && test ! -e /etc/etcd-main')
 
+      await expectDone(site.run('adopt --convert', ...alone, '--allow-access-changes'))
+      expect(await sockets(host)).toEqual([`${address}:2379`, '127.0.0.1:2380'])
+      const read = `ETCDCTL_API=3 etcdctl --endpoints https://${address}:2379 --cacert ${ssl}/ca.crt get a`
+      expect((await onHost(host, read)).code).not.toBe(0)
+      await hostOutput(host, `${read} --cert ${ssl}/etcd.crt --key ${ssl}/etcd.key`)
+      expect(await environment(host)).toContain('ETCD_ENABLE_V2=false')
+      await expectDone(site.run('status'))
+    },
+  )
+
+  test(
+    'without a download the running programs are copied, and a release replaces them later',
+    { concurrent: false },
+    async ({ onTestFinished }) => {
+      const site = await foundSite('guide', [host])
+      onTestFinished(() => site.remove())
+      const tuned = '/etc/systemd/system/etcd.service.d'
+      await hostOutput(
+        host,
+        `mkdir ${tuned}; cat >${tuned}/tuned.conf; systemctl daemon-reload; systemctl restart etcd`,
+        '[Service]\nMemoryMax=1G\nEnvironment=GOGC=50\nLogsDirectory=etcd\nEnvironment=ETCD_LOG_OUTPUTS=/var/log/etcd/member.log\n',
+      )
+      const { answer } = await site.look()
+      expect(answer?.members[0]?.tuning).toEqual(['Environment=GOGC=50', 'MemoryMax=1G'])
+      const yes = ['--yes', '--allow-downtime']
+      site.useBinaries({ file: 'missing.tar.gz' })
+      expect((await site.run('adopt --convert', ...yes)).stdout).toMatch(/"error".*missing\.tar\.gz/)
+      site.useBinaries()
+      await expectDone(site.run('adopt --convert', ...yes))
+      await expectDone(site.run('plan --detailed-exitcode'))
+      await hostOutput(host, 'test -s /var/log/etcd-main/member.log')
+      expect((await site.run('adopt --revert', 'nobody')).stdout).toContain(
+        '--revert: the inventory has no node nobody',
+      )
+      expect(site.inventory()).toMatch(/binaries: \{\s*"?installed/)
+      site.useBinaries({ file: (await oneRelease(answer?.members[0]?.version ?? '')).tarball })
+      await expectDone(site.run('up', ...yes))
+      await expectDone(site.run('status'))
+      site.useBinaries({ installed: '/opt/etcd-main/bin' })
+      await expectDone(site.run('down --yes'))
+      await hostOutput(host, 'test -x /opt/etcd-main/bin/etcd')
+    },
+  )
+})
+
+describe('three members', { concurrent: true, timeout: 400_000 }, () => {
   test('a cluster of a role, with a dead member, converts with no difference', async ({ onTestFinished }) => {
     const hosts = ['node1', 'node2', 'node3'] as const
     const ca = await newOpensslCa('/CN=found CA', 800)
@@ -94,37 +139,6 @@ describe('a converted member equals the found one', { concurrent: true, timeout:
     expect(peer).toMatchObject({ name: { cn: 'etcd-peer' }, ipAddresses: [] })
     await expectSameClients()
     await expectDone(site.run('status'))
-  })
-
-  test('without a download the running programs are copied, and a release replaces them later', async ({
-    onTestFinished,
-  }) => {
-    const host = 'node6'
-    const site = await foundSite('guide', [host])
-    onTestFinished(() => site.remove())
-    const tuned = '/etc/systemd/system/etcd.service.d'
-    await hostOutput(
-      host,
-      `mkdir ${tuned}; cat >${tuned}/tuned.conf; systemctl daemon-reload; systemctl restart etcd`,
-      '[Service]\nMemoryMax=1G\nEnvironment=GOGC=50\nLogsDirectory=etcd\nEnvironment=ETCD_LOG_OUTPUTS=/var/log/etcd/member.log\n',
-    )
-    const { answer } = await site.look()
-    expect(answer?.members[0]?.tuning).toEqual(['Environment=GOGC=50', 'MemoryMax=1G'])
-    const yes = ['--yes', '--allow-downtime']
-    site.useBinaries({ file: 'missing.tar.gz' })
-    expect((await site.run('adopt --convert', ...yes)).stdout).toMatch(/"error".*missing\.tar\.gz/)
-    site.useBinaries()
-    await expectDone(site.run('adopt --convert', ...yes))
-    await expectDone(site.run('plan --detailed-exitcode'))
-    await hostOutput(host, 'test -s /var/log/etcd-main/member.log')
-    expect((await site.run('adopt --revert', 'nobody')).stdout).toContain('--revert: the inventory has no node nobody')
-    expect(site.inventory()).toMatch(/binaries: \{\s*"?installed/)
-    site.useBinaries({ file: (await oneRelease(answer?.members[0]?.version ?? '')).tarball })
-    await expectDone(site.run('up', ...yes))
-    await expectDone(site.run('status'))
-    site.useBinaries({ installed: '/opt/etcd-main/bin' })
-    await expectDone(site.run('down --yes'))
-    await hostOutput(host, 'test -x /opt/etcd-main/bin/etcd')
   })
 })
 
@@ -203,7 +217,7 @@ async function installCertificates(host: NodeName, ca: OpensslCa, names: readonl
   await copyFiles(host, { [`${ssl}/ca.crt`]: ca.cert, [`${ssl}/etcd.crt`]: cert })
   await copyFiles(
     host,
-    { [`${ssl}/etcd.key`]: key, ...(['node1', 'node5'].includes(host) && { [`${ssl}/ca.key`]: ca.key }) },
+    { [`${ssl}/etcd.key`]: key, ...(['node1', 'node4'].includes(host) && { [`${ssl}/ca.key`]: ca.key }) },
     '600',
   )
 }

@@ -20,12 +20,11 @@ export function testAdoptions(adoptions: readonly Adoption[]): void {
     for (const each of all.filter((one) => !singles.includes(one))) testJourney(each, each.members === 2 ? two : three)
   })
 
-  const spare = (['node4', 'node5'] as const).slice(0, singles.length)
-  for (const [turn, host] of spare.entries())
-    describe(`one member on ${host}`, { concurrent: true }, () => {
-      for (const each of singles.filter((_, index) => index % spare.length === turn)) testJourney(each, [host])
-    })
-  if (spare.length > 0) afterAll(() => labReset(spare))
+  if (singles.length === 0) return
+  describe('one member', { concurrent: true }, () => {
+    afterAll(() => labReset(['node4']))
+    for (const each of singles) testJourney(each, ['node4'])
+  })
 }
 
 const two: Hosts = ['node1', 'node2']
