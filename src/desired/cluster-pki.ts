@@ -20,7 +20,7 @@ import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from './revoked-clients.ts'
 import type { Formation, Remembered } from './formation.ts'
 import type { StoredState } from '../state/state.ts'
-import type { StageTarget } from './state.ts'
+import type { CaTarget, StageTarget } from './state.ts'
 
 export interface PkiOptions {
   cluster: Cluster
@@ -35,7 +35,7 @@ export interface PkiOptions {
 /** Changes the CAs in `pki/`, stage by stage. */
 export interface CaChange {
   /** Returns the target at which `pki/` is now. */
-  targetOf(store: PkiStore): StageTarget
+  targetOf(store: PkiStore): CaTarget
   /** Stores the target of a stage in `pki/`, before the stage changes any host. */
   moveTo(store: PkiStore, target: StageTarget | undefined, emit: Emit): Promise<void>
 }

@@ -10,7 +10,7 @@ export interface DesiredState {
   cluster: Cluster
   formation: Formation
   /** The stage of a CA rotation, according to `pki/`. */
-  ca?: StageTarget | undefined
+  ca?: CaTarget | undefined
   /** Restart all members that do not serve at the same time: with an expired CA, none can start alone. */
   restartTogether?: boolean
   /** @deprecated Use `restartTogether`. Playbooks for the first release read this name. */
@@ -67,6 +67,12 @@ export interface DesiredMember {
 export function startFiles(member: DesiredMember, on: ReachedHost): FileWant[] {
   return [on.formed === undefined ? member.env : member.envOnceFormed, member.unit]
 }
+
+/**
+ * Which CAs members trust, and which CA signs new certificates. This is stored in `pki/` before any host changes, so `pki/` contains the
+ * goal, and the hosts show the progress.
+ */
+export type CaTarget = 'trust the old' | 'trust both' | 'issue from the new' | 'trust the new'
 
 /** The goal of a stage, in the words of its playbook. The `ClusterChange` of the run knows what it means. */
 export type StageTarget = string

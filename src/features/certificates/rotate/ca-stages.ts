@@ -2,13 +2,7 @@ import { nextWave } from '../../../engine/plan.ts'
 import type { Stage, Step } from '../../../engine/playbook.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import type { DesiredState } from '../../../desired/state.ts'
-
-/**
- * Which CAs members trust, and which CA signs new certificates. This is stored in `pki/` before any host changes, so `pki/` contains the
- * goal, and the hosts show the progress.
- */
-export type CaTarget = 'trust the old' | 'trust both' | 'issue from the new' | 'trust the new'
+import type { CaTarget, DesiredState } from '../../../desired/state.ts'
 
 export function caTargetOf(store: PkiStore, from: number): CaTarget {
   if (store.next !== undefined) return store.generation === from ? 'trust both' : 'issue from the new'

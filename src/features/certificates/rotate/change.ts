@@ -2,7 +2,8 @@ import { task } from '../../../engine/task.ts'
 import type { NextCa } from '../../../pki/next-ca.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { ClusterChange } from '../../../session/cluster-change.ts'
-import { caTargetOf, type CaTarget } from './ca-stages.ts'
+import type { CaTarget } from '../../../desired/state.ts'
+import { caTargetOf } from './ca-stages.ts'
 
 interface CaRotation {
   /** Generation of the CA that signed certificates before the rotation. */
