@@ -15,7 +15,7 @@ import { cfsslCa, easyRsaCa, opensslCa, readPair, type ForeignCa, type ForeignPa
 import { newSite, type Site } from '../support/site.ts'
 import { clientFile, storeOf } from '../support/store.ts'
 import { summaryOf, stoppedMembers } from '../support/run-events.ts'
-import { cases } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 type Maker = [tool: string, make: (at: string) => Promise<ForeignCa>]
 
@@ -78,25 +78,30 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
     expect((await storeOf(site)).revision).toBe(revision)
   })
 
-  test('rotates to a CA of etcd-deploy without an interruption for clients', { timeout: 300_000 }, async () => {
-    const recorder = await startRecorder(clientsWith(hosts, app))
-    await rotate(site, ['--ca'])
-    const bundled = { ...app, ca: clientFile(site, 'ca.crt') }
-    recorder.use(clientsWith(hosts, bundled))
-    await rotate(site, ['--ca', '--continue'])
-    await expectAccepted(hosts, bundled)
-    const ours = await issued(site, 'app')
-    recorder.use(clientsWith(hosts, ours))
-    const last = await rotate(site, ['--ca', '--continue'])
-    const report = await recorder.stop()
-    expect(stoppedMembers(last).toSorted()).toEqual(hosts)
-    console.log(`away from ${tool}`)
-    expectUnharmed(report, { longestGapMs: 2000 })
-    await expectRefused(hosts, { ...bundled, ca: ours.ca })
-    await expectAccepted(hosts, ours)
-    expect((await storeOf(site)).ca().subject).toMatch(/^CN=etcd CA test/)
-    await expectNothingToDo(site)
-  })
+  // The next test also leaves an imported CA, but it needs a second tool.
+  test.runIf(isReleaseRun || make === next[1])(
+    'rotates to a CA of etcd-deploy without an interruption for clients',
+    { timeout: 300_000 },
+    async () => {
+      const recorder = await startRecorder(clientsWith(hosts, app))
+      await rotate(site, ['--ca'])
+      const bundled = { ...app, ca: clientFile(site, 'ca.crt') }
+      recorder.use(clientsWith(hosts, bundled))
+      await rotate(site, ['--ca', '--continue'])
+      await expectAccepted(hosts, bundled)
+      const ours = await issued(site, 'app')
+      recorder.use(clientsWith(hosts, ours))
+      const last = await rotate(site, ['--ca', '--continue'])
+      const report = await recorder.stop()
+      expect(stoppedMembers(last).toSorted()).toEqual(hosts)
+      console.log(`away from ${tool}`)
+      expectUnharmed(report, { longestGapMs: 2000 })
+      await expectRefused(hosts, { ...bundled, ca: ours.ca })
+      await expectAccepted(hosts, ours)
+      expect((await storeOf(site)).ca().subject).toMatch(/^CN=etcd CA test/)
+      await expectNothingToDo(site)
+    },
+  )
 
   test.runIf(make !== next[1])(
     'rotates to another imported CA without an interruption for clients of either CA',

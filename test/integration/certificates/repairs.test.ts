@@ -5,11 +5,12 @@ import { sansOf } from '../../../src/pki/sans.ts'
 import type { StoredLeaf } from '../../../src/pki/store.ts'
 import { shakeHands } from '../../instruments/handshakes.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
-import { hostOutput, killHost, labHost, labReset, startHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { message } from '../support/message.ts'
+import { loseHost } from '../support/lose-host.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, stoppedMembers, summaryOf, problemText } from '../support/run-events.ts'
 import { storeOf } from '../support/store.ts'
@@ -154,7 +155,7 @@ test('a member with a damaged key works again without a restart', async () => {
 test('if a host is down, --ca changes nothing, rotate-certs serves the others and exits with 1, and the next run finishes', async () => {
   const others: NodeName[] = ['node1', 'node2']
   const before = await servedSerials(hosts)
-  await killHost('node3')
+  const revive = await loseHost('node3')
   const unchanged = await footprints(others)
   const newCa = await site.run(['rotate-certs', '--ca'])
   expect(newCa.code, newCa.stdout).toBe(1)
@@ -167,7 +168,7 @@ test('if a host is down, --ca changes nothing, rotate-certs serves the others an
   expect(problemText(run)).toMatch(/not rotated, as they could not be reached: node3/)
   const between = await servedSerials(others)
   expect(differing(before, between)).toEqual(everyLeaf.filter((leaf) => !leaf.startsWith('node3')))
-  await startHost('node3')
+  await revive()
   await expect.poll(() => expectHealthy('node1').then(() => true, () => false), { timeout: 30_000 }).toBe(true) // prettier-ignore
   const rerun = await site.run('rotate-certs')
   expect(rerun.code, rerun.stdout).toBe(0)

@@ -6,11 +6,12 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { keepShakingHands } from '../../instruments/handshakes.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
-import { hostOutput, killHost, labHost, labReset, startHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { startTimes } from '../support/served-certificates.ts'
+import { loseHost } from '../support/lose-host.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { clientLeaf, tlsOf } from '../support/store.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, problemText } from '../support/run-events.ts'
@@ -126,7 +127,7 @@ test("revoking a member's certificate warns that the member stays, and up replac
 
 test('if a host is down, the command names it and exits with 1, and a later up installs the list there', async () => {
   const second = await tlsOf(site, 'second', 1)
-  await killHost('node3')
+  const revive = await loseHost('node3')
   const run = await revoke('second')
   expect(run.code, run.stdout).toBe(1)
   expect(problemText(run)).toMatch(/the revocation list is not on node3/)
@@ -137,7 +138,7 @@ test('if a host is down, the command names it and exits with 1, and a later up i
   expect(JSON.parse(list.stdout)).toMatchObject({
     notSeen: expect.arrayContaining([expect.objectContaining({ host: 'node3', what: 'its files' })]),
   })
-  await startHost('node3')
+  await revive()
   const healthy = (): Promise<boolean> => expectHealthy('node1').then(() => true, () => false) // prettier-ignore
   await expect.poll(healthy, { timeout: 30_000 }).toBe(true)
   await expectAccepted(['node3'], second)

@@ -1,8 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
-import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { expectHealthy } from '../support/cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -23,13 +21,13 @@ describe('hosts with configuration from other sources', () => {
       'node3',
       `mkdir ${folder}; printf '[Service]\\nEnvironment=ETCD_FORCE_NEW_CLUSTER=true\\n' >${folder}/recovery.conf; systemctl daemon-reload`,
     )
-    const recorder = await startRecorder(await clientsOf(site))
+    const before = await processes()
     for (const command of ['plan', 'up', 'restart']) {
       const run = await site.run(command === 'plan' ? command : [command, '--yes'])
       expect(run.code, run.stdout).toBe(3)
       expect(run.stdout).toContain(`${folder}/recovery.conf sets ETCD_FORCE_NEW_CLUSTER=true`)
     }
-    expectUnharmed(await recorder.stop())
+    expect(await processes()).toEqual(before)
     // The file is deleted, but systemd has not reloaded its units.
     await hostOutput('node3', `rm -r ${folder}`)
     const { code, stdout } = await site.run(['restart', '--on', 'node3', '--yes'])

@@ -3,11 +3,12 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { killHost, startHost, type NodeName } from '../../lab/lab.ts'
+import type { NodeName } from '../../lab/lab.ts'
 import { clientsAt } from '../support/cluster.ts'
+import { loseHost } from '../support/lose-host.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone, problemText } from '../support/run-events.ts'
-import { expectIntact, nodesOf, untilBooted } from './members.ts'
+import { expectIntact, nodesOf } from './members.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
@@ -24,7 +25,7 @@ test(
     const begun = await site.run(rotate)
     expect(begun.code, eventText(begun)).toBe(0)
     recorder.use(await clients())
-    await killHost('node3')
+    const revive = await loseHost('node3')
     const stuck = await site.run([...rotate, '--continue'])
     expect(stuck.code, eventText(stuck)).toBe(1)
     expect(problemText(stuck)).toContain('etcd-deploy member remove node3')
@@ -38,8 +39,7 @@ test(
     expect(eventsOf(second, 'pause')).toHaveLength(1)
     recorder.use(await clients())
     // With two members each one is needed for quorum, but the last stage restarts both.
-    await startHost('node3')
-    await untilBooted('node3')
+    await revive()
     const cleared = await site.run(['member remove', 'node3'])
     expect(cleared.code, eventText(cleared)).toBe(0)
     site.edit({ nodes: nodesOf(...hosts) })

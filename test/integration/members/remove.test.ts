@@ -8,6 +8,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, onHost, spareAddress, startHost, type NodeName } from '../../lab/lab.ts'
 import { expectCleanedUp } from '../support/expect-cleaned-up.ts'
 import { clientsAt, expectHealthy, leadership } from '../support/cluster.ts'
+import { loseHost } from '../support/lose-host.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, eventText, problemText } from '../support/run-events.ts'
@@ -76,7 +77,7 @@ test(
   'a member with a dead host is removed, and its cleanup is reported until it is done once the host is back',
   { timeout: 300_000 },
   async () => {
-    await killHost('node3')
+    const revive = await loseHost('node3')
     const run = await site.run(['member remove', 'node3', '--yes'])
     expect(run.code, eventText(run)).toBe(0)
     takeOut('node3')
@@ -90,8 +91,7 @@ test(
     const still = await site.run(['member remove', 'node3'])
     expect(still.code, eventText(still)).toBe(1)
     expect(existsSync(recordOf(site))).toBe(false)
-    await startHost('node3')
-    await untilBooted('node3')
+    await revive()
     expect(await onHost('node3', 'systemctl is-enabled etcd')).toMatchObject({ code: 0 })
     const again = await site.run(['member remove', 'node3'])
     expect(again.code, eventText(again)).toBe(0)
