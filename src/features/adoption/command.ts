@@ -1,7 +1,7 @@
 import { usageError, type ExitCode } from '../../base/errors.ts'
 import { toExitCode } from '../../session/print-error.ts'
 import type { ConvertOptions } from './conversion/convert.ts'
-import type { LookOptions } from './look.ts'
+import type { LookOptions } from './inspect.ts'
 
 export interface AdoptOptions extends LookOptions, ConvertOptions {
   convert?: true
@@ -16,7 +16,7 @@ export async function adopt(addresses: readonly string[], options: AdoptOptions)
   if (wrong !== undefined) return toExitCode(options, () => Promise.reject(wrong))
   if (options.convert === true) return (await import('./conversion/convert.ts')).convert(options)
   if (options.revert !== undefined) return (await import('./revert/revert.ts')).revert(options.revert, options)
-  return (await import('./look.ts')).look(addresses, options)
+  return (await import('./inspect.ts')).look(addresses, options)
 }
 
 function misuse(

@@ -6,7 +6,7 @@ import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import type { Session } from '../../session/session.ts'
 import { importCertificates } from './conversion/import-certificates.ts'
-import { seeMembers } from '../../session/found/see-members.ts'
+import { seeMembers } from '../../session/found/observe-members.ts'
 
 /** The members that are not converted yet. */
 export interface FoundMembers {

@@ -1,5 +1,5 @@
 import { exitCode, DeployError, type ExitCode } from '../../base/errors.ts'
-import { seeMembers } from '../../session/found/see-members.ts'
+import { seeMembers } from '../../session/found/observe-members.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { colorsOf } from '../../ui/colors.ts'
 import { table } from '../../ui/table.ts'

@@ -1,5 +1,5 @@
 # Arguments: name, peer address and peer port of each other member.
-. ../network/see-firewall.sh
+. ../network/read-firewall.sh
 command -v bash >/dev/null && command -v timeout >/dev/null || { see_firewall || :; exit 0; }
 probe() {
   # Without this check, an unknown name would look like a blocked port.

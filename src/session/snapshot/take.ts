@@ -1,4 +1,4 @@
-import { seeMembers } from '../found/see-members.ts'
+import { seeMembers } from '../found/observe-members.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { task } from '../../engine/task.ts'
 import type { SeeContext } from '../../observe/hosts.ts'

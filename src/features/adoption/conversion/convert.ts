@@ -14,7 +14,7 @@ import { reached, reachedHosts, type ObservedState } from '../../../observe/stat
 import type { KeyPair } from '../../../pki/ca.ts'
 import { readForeignCa } from '../../../pki/read-foreign-ca.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../../session/confirm.ts'
-import { seeMembers } from '../../../session/found/see-members.ts'
+import { seeMembers } from '../../../session/found/observe-members.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
 import { namedInventory } from '../../../session/options.ts'

@@ -7,7 +7,7 @@ import type { ReachedHost } from '../../../../src/observe/state.ts'
 import { cluster, host } from '../samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
 
-const seeFirewall = shellFile(import.meta.url, '../../../../src/observe/network/see-firewall.sh')
+const seeFirewall = shellFile(import.meta.url, '../../../../src/observe/network/read-firewall.sh')
 const of = cluster()
 const [node] = of.nodes
 if (node === undefined) throw new Error('no node')

@@ -20,6 +20,6 @@ test('a snapshot at which etcdutl panics has the first line of the panic in its 
 test('a firewall whose rules cannot be read does not count as absent', async () => {
   const folder = await temporaryFolder(onTestFinished)
   await putPrograms(folder, { systemctl: 'echo inactive; exit 3', nft: 'exit 1' })
-  const text = `${shellFile(import.meta.url, '../../../../src/observe/network/see-firewall.sh')}\nsee_firewall`
+  const text = `${shellFile(import.meta.url, '../../../../src/observe/network/read-firewall.sh')}\nsee_firewall`
   expect(readFirewall((await runHere({ text }, folder)).stdout.split('\n'))).toBeUndefined()
 })
