@@ -1,6 +1,7 @@
 /** Old names of exports, for inventories and playbooks that were written for earlier releases. */
 import type { joinStages } from '../features/members/add-steps.ts'
 import type { leaveStages } from '../features/members/remove-steps.ts'
+import type { DesiredFile } from '../desired/file.ts'
 import type { DesiredMember, DesiredState } from '../desired/state.ts'
 import type { Probe } from '../engine/playbook.ts'
 import type { SubjectOptions } from '../inventory/define.ts'
@@ -12,6 +13,8 @@ export type Look = Probe
 export type Seen = ObservedState
 /** @deprecated `DesiredState` */
 export type Wanted = DesiredState
+/** @deprecated `DesiredFile` */
+export type FileWant = DesiredFile
 /** @deprecated `DesiredMember` */
 export type MemberWanted = DesiredMember
 /** @deprecated An element of the argument of `joinStages`. */

@@ -26,5 +26,5 @@ export { stopAll, stopInTurn } from '../steps/stop.ts'
 export { removeFiles, archiveData, disableMember } from '../features/cluster/down/steps.ts'
 
 // With these files, the published `ReachedHost` has the fields of their probes.
-export type { RecoverySeen } from '../features/addresses/probe.ts'
-export type { UpgradeSeen } from '../features/upgrade/probe.ts'
+export type { ObservedRecovery } from '../features/addresses/probe.ts'
+export type { ObservedUpgrade } from '../features/upgrade/probe.ts'

@@ -21,7 +21,7 @@ export async function downloadRelease(
   const entry = await fillFolder(cache, key, async (folder) => {
     const web = await openWeb(request.signal)
     try {
-      const wanted = await wantedSums(web, urls.sums, file, source.sha256?.toLowerCase())
+      const wanted = await expectedSums(web, urls.sums, file, source.sha256?.toLowerCase())
       const tarball = join(folder, 'release.tar.gz')
       const { sha256, size } = await web.save(urls.tarball, tarball, request.onProgress ?? (() => {}))
       for (const { sum, from } of wanted) {
@@ -53,18 +53,18 @@ export async function downloadRelease(
   return entry.files
 }
 
-interface WantedSum {
+interface ExpectedSum {
   sum: string
   from: string
 }
 
-async function wantedSums(
+async function expectedSums(
   web: Web,
   url: string | undefined,
   file: string,
   pinned: string | undefined,
-): Promise<WantedSum[]> {
-  const wanted: WantedSum[] = pinned === undefined ? [] : [{ sum: pinned, from: "the inventory's sha256" }]
+): Promise<ExpectedSum[]> {
+  const wanted: ExpectedSum[] = pinned === undefined ? [] : [{ sum: pinned, from: "the inventory's sha256" }]
   if (url === undefined) return wanted
   const sums = await web.text(url, { absenceIsFine: pinned !== undefined })
   if (sums === undefined) return wanted

@@ -56,7 +56,7 @@ async function extract(tarball: string, folder: string, signal: AbortSignal): Pr
   let topFolder: string | undefined
   try {
     await readTarball(tarball, signal, async (entry) => {
-      const found = wantedName(entry)
+      const found = expectedName(entry)
       if (found === undefined) return
       topFolder ??= found.top
       if (sums.has(found.name) || found.top !== topFolder) throw new Error(`the archive contains ${found.name} twice`)
@@ -82,7 +82,7 @@ async function extract(tarball: string, folder: string, signal: AbortSignal): Pr
   return sums
 }
 
-function wantedName(entry: TarEntry): { top: string; name: BinaryName } | undefined {
+function expectedName(entry: TarEntry): { top: string; name: BinaryName } | undefined {
   const parts = entry.name.replace(/^\.\//, '').split('/')
   const [top, last] = parts
   const name = binaryNames.find((each) => each === last)

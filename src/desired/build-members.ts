@@ -11,7 +11,7 @@ import type { Secret } from '../base/secret.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'
-import { textFile, type FileWant } from './file.ts'
+import { textFile, type DesiredFile } from './file.ts'
 import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import type { DesiredMember } from './state.ts'
@@ -34,19 +34,19 @@ export interface WorkOut {
 }
 
 /** Computes the files of each reachable host from the inventory, `pki/` and the facts about the host. */
-export function membersWanted(input: WorkOut): ReadonlyMap<NodeName, DesiredMember> {
+export function desiredMembers(input: WorkOut): ReadonlyMap<NodeName, DesiredMember> {
   const hosts = new Map(reachedHosts(input.seen))
   return new Map(
     input.cluster.nodes.flatMap((node) => {
       const host = hosts.get(node.name)
       return host === undefined
         ? []
-        : [[node.name, memberWanted(input, withOpenLocalhost(input.cluster, node, host), host)] as const]
+        : [[node.name, desiredMember(input, withOpenLocalhost(input.cluster, node, host), host)] as const]
     }),
   )
 }
 
-function memberWanted(
+function desiredMember(
   { cluster: all, formation, store, due, brought, secrets = new Map() }: WorkOut,
   node: Node,
   host: ReachedHost,
@@ -85,7 +85,7 @@ function memberWanted(
 }
 
 /** Placeholders for `plan`, if the host needs binaries that are not downloaded yet. */
-function missingBinaries(cluster: Cluster, host: ReachedHost): FileWant[] {
+function missingBinaries(cluster: Cluster, host: ReachedHost): DesiredFile[] {
   if (pushedVersion(cluster, host) === cluster.version) return []
   const at = layoutOf(cluster)
   const content = { kind: 'file' as const, path: '', size: 0, sha256: unknownChecksum }

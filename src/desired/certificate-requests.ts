@@ -10,7 +10,7 @@ import { sansOf } from '../pki/sans.ts'
 import type { PkiStore, StoredLeaf } from '../pki/store.ts'
 import { admittingNames, peerCommonName } from './allowed-names.ts'
 import { dialLine } from './local-dial.ts'
-import { bytesContent, type FileWant } from './file.ts'
+import { bytesContent, type DesiredFile } from './file.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { sourceAddresses, sourcesTowards } from '../observe/certificate-addresses.ts'
 import type { ReachedHost } from '../observe/state.ts'
@@ -168,7 +168,7 @@ export function unsettledAddresses(cluster: Cluster, hosts: ReadonlyMap<string, 
 /** Files that are installed together. */
 export interface CertificateGroup {
   what: string
-  files: FileWant[]
+  files: DesiredFile[]
   /** The revision of `pki/` in which their certificate was issued. Absent if the files contain only CAs and revocation lists. */
   issue?: number
 }
@@ -218,7 +218,7 @@ export function trustBundles(store: PkiStore | undefined): { client: Uint8Array;
   return { client: Buffer.from(bundleOf(client)), peer: Buffer.from(bundleOf(peer)) }
 }
 
-type Rights = Pick<FileWant, 'mode' | 'owner' | 'group'>
+type Rights = Pick<DesiredFile, 'mode' | 'owner' | 'group'>
 
 function pair(
   what: string,
@@ -239,7 +239,7 @@ function pair(
   }
 }
 
-function certificate(path: string, bytes: Uint8Array, rights: Rights): FileWant {
+function certificate(path: string, bytes: Uint8Array, rights: Rights): DesiredFile {
   return { path, ...rights, shows: 'certificate', content: bytesContent(bytes) }
 }
 

@@ -1,13 +1,13 @@
 import type { DesiredMember } from './state.ts'
-import type { ProcessSeen } from '../observe/state.ts'
+import type { ObservedProcess } from '../observe/state.ts'
 
 /** Returns the variables that differ between the running process and the desired state. */
-function runningDifferences(running: ProcessSeen, member: DesiredMember): string[] {
+function runningDifferences(running: ObservedProcess, member: DesiredMember): string[] {
   const replaced = runsReplacedBinary(running) ? [replacedBinary] : []
   return [...replaced, ...differencesBetween(running.environment, member.environment)]
 }
 
-export function runsReplacedBinary({ executable }: ProcessSeen): boolean {
+export function runsReplacedBinary({ executable }: ObservedProcess): boolean {
   return executable.endsWith(' (deleted)')
 }
 
@@ -22,12 +22,12 @@ export function differencesBetween(a: Readonly<Record<string, string>>, b: Reado
 /** Variables whose change is a reason to restart a member. etcd ignores initial-* once it has data. */
 const restartsFor = /^(ETCD_(?!INITIAL_)|DEPLOYED_|GOMAXPROCS$)/
 
-export function runsAsWanted(running: ProcessSeen, member: DesiredMember): boolean {
+export function runsAsDesired(running: ObservedProcess, member: DesiredMember): boolean {
   return runningDifferences(running, member).length === 0
 }
 
 /** Explains why a member restarts: `it runs with ETCD_HEARTBEAT_INTERVAL=100 instead of 200`. */
-export function describeDifferences(running: ProcessSeen, member: DesiredMember): string {
+export function describeDifferences(running: ObservedProcess, member: DesiredMember): string {
   return runningDifferences(running, member)
     .map((name) => {
       if (name === replacedBinary) return 'its binary was replaced after it was started'

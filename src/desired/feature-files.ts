@@ -1,18 +1,18 @@
 import type { Secret } from '../base/secret.ts'
 import { featureFiles } from '../etcd/feature-files.ts'
 import type { HostCluster, Node } from '../inventory/model.ts'
-import { bytesContent, textFile, type FileWant } from './file.ts'
+import { bytesContent, textFile, type DesiredFile } from './file.ts'
 
 /** Computes the files of all features for one host. A secret that the run has not read is left out, so the host keeps the one it has. */
 export function desiredFeatureFiles(
   cluster: HostCluster,
   node: Node,
   secrets: ReadonlyMap<string, Secret>,
-): Record<string, FileWant[]> {
+): Record<string, DesiredFile[]> {
   const entries = featureFiles().map((files) => {
-    const desired = files.list(cluster).flatMap((file): FileWant[] => {
+    const desired = files.list(cluster).flatMap((file): DesiredFile[] => {
       if (file.kind === 'secret') return secretFile(file.path, secrets.get(file.path))
-      if (file.kind === 'link' || !file.isWanted) return []
+      if (file.kind === 'link' || !file.isDesired) return []
       const text = textFile(file.path, file.text(cluster, node), { mode: file.mode, ...root })
       return [file.kind === 'script' ? { ...text, shows: 'binary' } : text]
     })
@@ -23,7 +23,7 @@ export function desiredFeatureFiles(
 
 const root = { owner: 'root', group: 'root' }
 
-function secretFile(path: string, secret: Secret | undefined): FileWant[] {
+function secretFile(path: string, secret: Secret | undefined): DesiredFile[] {
   if (secret === undefined) return []
   // Secrets are read without the newline at their end, but OpenSSH accepts no key without it.
   const content = bytesContent(Buffer.from(`${secret.reveal()}\n`))

@@ -4,10 +4,10 @@ import type { Emit } from '../engine/events.ts'
 import { task } from '../engine/task.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { Architecture, BinarySource, Cluster } from '../inventory/model.ts'
-import type { FileWant } from './file.ts'
+import type { DesiredFile } from './file.ts'
 
 /** The binaries to push to hosts of each architecture. Empty if they are already installed there. */
-export type BroughtBinaries = ReadonlyMap<Architecture, FileWant[]>
+export type BroughtBinaries = ReadonlyMap<Architecture, DesiredFile[]>
 
 export interface Bring {
   cluster: Cluster
@@ -29,7 +29,7 @@ export async function bringBinaries(bring: Bring): Promise<BroughtBinaries | 'no
 async function bringOne(
   { cluster, download, emit, signal }: Bring,
   arch: Architecture,
-): Promise<FileWant[] | undefined> {
+): Promise<DesiredFile[] | undefined> {
   const source = sourceFor(cluster, arch)
   const request = { source, version: cluster.version, arch, signal }
   const { cachedBinaries, getBinaries } = await import('../binaries/get.ts')
@@ -58,7 +58,7 @@ function sourceFor(cluster: Cluster, arch: Architecture): BinarySource {
   throw usageError(`the inventory has no binaries for ${arch}, the architecture of some hosts`, `add binaries.${arch}`)
 }
 
-function filesOf(cluster: Cluster, binaries: Binaries): FileWant[] {
+function filesOf(cluster: Cluster, binaries: Binaries): DesiredFile[] {
   if (binaries.kind === 'installed') return []
   const at = layoutOf(cluster)
   return (['etcd', 'etcdctl', 'etcdutl'] as const).flatMap((name) => {

@@ -81,7 +81,7 @@ export function membersByCertificate(cluster: Cluster, store: PkiStore): Recorde
 }
 
 /** Whether the member's host answered, does not run the member and does not start it at boot. */
-export function isSeenStopped(cluster: Cluster, seen: ObservedState, member: RecordedMember): boolean {
+export function isObservedStopped(cluster: Cluster, seen: ObservedState, member: RecordedMember): boolean {
   return cluster.nodes.some((node) => {
     const on = reached(seen, node.name)
     if (on === undefined || on.process !== undefined || on.unit.enabled) return false

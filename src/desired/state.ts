@@ -1,6 +1,6 @@
 import type { Change, Stage, Step } from '../engine/playbook.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
-import type { FileWant } from './file.ts'
+import type { DesiredFile } from './file.ts'
 import type { ObservedState, ReachedHost } from '../observe/state.ts'
 import type { SnapshotStatus } from '../etcd/snapshot/snapshot-status.ts'
 import type { Formation } from './formation.ts'
@@ -20,7 +20,7 @@ export interface DesiredState {
   /** The member that this run removes from the cluster. It is no longer in the inventory. */
   leaves?: (Pick<RemovedMember, 'name' | 'id'> & Pick<Node, 'paths'>) | undefined
   /** The snapshot from which the new cluster is restored. */
-  restores?: SnapshotWanted | undefined
+  restores?: DesiredSnapshot | undefined
   /** The binaries stay on the hosts when the cluster is removed. */
   keepsBinaries?: boolean
   /** The same for the secrets among the files of features, of which the hosts may have the last copy. */
@@ -30,7 +30,7 @@ export interface DesiredState {
   on?: ReadonlySet<NodeName> | undefined
 }
 
-export type SnapshotWanted = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> & {
+export type DesiredSnapshot = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> & {
   /** The amount by which the revision is raised. */
   raise?: number
 }
@@ -47,24 +47,24 @@ export interface RemovedMember {
 export interface DesiredMember {
   node: Node
   /** Empty if the binaries are already on the host. */
-  binaries: FileWant[]
+  binaries: DesiredFile[]
   /** Each group is installed at once, as etcd must not read a new certificate with an old key. */
-  certificates: { what: string; files: FileWant[] }[]
-  wrapper: FileWant
-  env: FileWant
+  certificates: { what: string; files: DesiredFile[] }[]
+  wrapper: DesiredFile
+  env: DesiredFile
   /** The env file with initial-cluster-state=existing, for a cluster that has been formed. */
-  envOnceFormed: FileWant
-  unit: FileWant
+  envOnceFormed: DesiredFile
+  unit: DesiredFile
   /** The files of each feature, by the name of the step that installs them. */
-  featureFiles: Readonly<Record<string, FileWant[]>>
+  featureFiles: Readonly<Record<string, DesiredFile[]>>
   /** @deprecated Use `featureFiles.backups`. Playbooks for earlier releases read this name. */
-  backup: FileWant[]
+  backup: DesiredFile[]
   /** The environment that the process must have, without initial-*, which etcd ignores once it has data. */
   environment: Readonly<Record<string, string>>
 }
 
 /** Returns the files that etcd and systemd read only when the member starts. */
-export function startFiles(member: DesiredMember, on: ReachedHost): FileWant[] {
+export function startFiles(member: DesiredMember, on: ReachedHost): DesiredFile[] {
   return [on.formed === undefined ? member.env : member.envOnceFormed, member.unit]
 }
 

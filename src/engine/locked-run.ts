@@ -168,7 +168,7 @@ export async function runLocked<W, S, T>(
     const target = stage?.target
     const want = await provider.prepare(seen(), { purpose: 'apply', ...(target !== undefined && { target }) })
     if (want === undefined) throw new Error('nothing was prepared')
-    refuse(context, provider.checkWanted(want, seen()))
+    refuse(context, provider.checkDesired(want, seen()))
     return want
   }
 

@@ -111,7 +111,7 @@ export interface Provider<W, S, T = unknown> {
   /** Returns all problems that depend on the hosts alone. */
   check(seen: S): Problem[]
   /** Returns all problems that depend on the desired state, too. */
-  checkWanted(want: W, seen: S): Problem[]
+  checkDesired(want: W, seen: S): Problem[]
   /** The quorum check. Returns undefined if the member may be taken down. */
   guard(change: Change<S>, want: W, seen: S): Problem | undefined
 }

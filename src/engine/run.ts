@@ -19,7 +19,7 @@ export async function converge<W, S, T>(
     refuse(context, provider.check(seen))
     const want = await provider.prepare(seen, { purpose: 'glance' })
     if (want === undefined) return undefined
-    refuse(context, provider.checkWanted(want, seen))
+    refuse(context, provider.checkDesired(want, seen))
     return stageAt(stages, want, seen) === stages.length && context.intent === undefined ? { seen } : undefined
   }
 

@@ -20,7 +20,7 @@ interface TextFile {
   kind: 'text' | 'script'
   path: string
   mode: number
-  isWanted: boolean
+  isDesired: boolean
   text(cluster: HostCluster, node: Node): string
 }
 

@@ -1,6 +1,6 @@
 import { canonicalAddress } from './address.ts'
 import type { Inventory } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import type { Partly } from './partly.ts'
 
 type NodeParts = Partly<Inventory['nodes'][string]>
@@ -8,7 +8,7 @@ type NodeParts = Partly<Inventory['nodes'][string]>
 export const defaultPorts = { peer: 2380, client: 2379, ssh: 22 }
 
 /** Checks that no two members share an address and port, and that each member has its own host. */
-export function addressProblems({ nodes = {}, ssh }: Partly<Inventory>): Problem[] {
+export function addressProblems({ nodes = {}, ssh }: Partly<Inventory>): InventoryProblem[] {
   const taken = new Map<string, string>()
   const reached = new Map<string, string>()
   return Object.entries(nodes).flatMap(([name, node = {}]) => {
@@ -17,8 +17,8 @@ export function addressProblems({ nodes = {}, ssh }: Partly<Inventory>): Problem
   })
 }
 
-function endpointProblems(name: string, node: NodeParts, taken: Map<string, string>): Problem[] {
-  const problems: Problem[] = []
+function endpointProblems(name: string, node: NodeParts, taken: Map<string, string>): InventoryProblem[] {
+  const problems: InventoryProblem[] = []
   const reported = new Set<string>()
   for (const kind of ['peer', 'client'] as const) {
     const own = node[kind]?.address
@@ -49,7 +49,7 @@ function hostProblems(
   node: NodeParts,
   all: Partly<Inventory>['ssh'],
   reached: Map<string, string>,
-): Problem[] {
+): InventoryProblem[] {
   const ssh = { ...all, ...node.ssh }
   const host = ssh.host ?? node.address ?? node.client?.address
   if (host === undefined) return []
@@ -62,7 +62,7 @@ function hostProblems(
 }
 
 /** Reports a node without an address. Call it only for nodes without other problems. */
-export function missingAddress(name: string, { address, peer, client }: NodeParts): Problem[] {
+export function missingAddress(name: string, { address, peer, client }: NodeParts): InventoryProblem[] {
   if (address !== undefined || (peer?.address !== undefined && client?.address !== undefined)) return []
   if (peer?.address === undefined && client?.address === undefined) {
     return [

@@ -1,12 +1,12 @@
 import type { Inventory } from './define.ts'
-import { pathText, type Problem } from './describe.ts'
+import { pathText, type InventoryProblem } from './describe.ts'
 import type { Partly } from './partly.ts'
 import { copyPaths } from './paths/copy-paths.ts'
 import { canonicalPath, isWithin } from './paths/host-path.ts'
 import { defaultPaths, pathOptions } from './paths/path-presets.ts'
 
 /** Checks that backups are not in a directory that `down` renames or removes. */
-export function backupProblems({ backup, paths, nodes = {} }: Partly<Inventory>): Problem[] {
+export function backupProblems({ backup, paths, nodes = {} }: Partly<Inventory>): InventoryProblem[] {
   if (backup?.directory === undefined) return []
   const directory = canonicalPath(backup.directory)
   const common = { ...defaultPaths(paths), ...pathOptions(paths) }

@@ -3,7 +3,7 @@ import { checkSettings } from '../etcd/settings/settings.ts'
 import { checkVersion } from '../etcd/releases/versions.ts'
 import { sanProblem } from './address.ts'
 import type { Inventory } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import { subjectProblem } from './names.ts'
 import type { Partly } from './partly.ts'
 
@@ -21,7 +21,7 @@ interface Misfit {
  * Finds settings with which members would reject the certificates that etcd-deploy issues: their peers', or that of etcdctl on the hosts.
  * etcd starts with such settings, but the member never becomes healthy.
  */
-export function certificateFitProblems(inventory: Parts): Problem[] {
+export function certificateFitProblems(inventory: Parts): InventoryProblem[] {
   const checked = checkVersion(inventory.version)
   if ('message' in checked || inventory.tls?.mode === 'off') return []
   const nodes = Object.entries(inventory.nodes ?? {}).map(([name, node]) => {
@@ -30,7 +30,7 @@ export function certificateFitProblems(inventory: Parts): Problem[] {
   })
   const found = nodes.flatMap(({ name, node, settings }) => {
     const misfits = [...allowedNames(settings, nodes), ...cipherSuites(settings, inventory)]
-    return misfits.map(({ key, reason, next }): [string, Problem] => {
+    return misfits.map(({ key, reason, next }): [string, InventoryProblem] => {
       const isOwn = Object.hasOwn(node?.settings ?? {}, key)
       const path = isOwn ? ['nodes', name, 'settings', key] : ['settings', key]
       return [path.join('\n'), { path, reason, next }]

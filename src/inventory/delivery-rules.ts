@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Inventory, MachineOptions } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import { parseJump } from './jump-text.ts'
 import type { Partly } from './partly.ts'
 import { canonicalPath, isWithin } from './paths/host-path.ts'
@@ -22,7 +22,7 @@ export function machineEntries({ tls }: Partly<Inventory>) {
   )
 }
 
-export function deliveryProblems(inventory: Partly<Inventory>): Problem[] {
+export function deliveryProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const clash = { path: ['tls', 'clients', 'ca'], reason: 'its certificate would replace ca.crt: use another name' }
   return [
     ...(inventory.tls?.clients?.['ca']?.deliver === undefined ? [] : [clash]),
@@ -31,9 +31,9 @@ export function deliveryProblems(inventory: Partly<Inventory>): Problem[] {
   ]
 }
 
-function machineProblems(inventory: Partly<Inventory>): Problem[] {
+function machineProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const entries = machineEntries(inventory).filter(({ login }) => login.host !== undefined)
-  return entries.flatMap(({ client, login, name, path }, index): Problem[] => {
+  return entries.flatMap(({ client, login, name, path }, index): InventoryProblem[] => {
     const earlier = entries.slice(0, index).filter((other) => other.name === name)
     if (Object.hasOwn(inventory.nodes ?? {}, name) && Object.keys(login).length > 1)
       return [{ path, reason: `${name} is a node, which has its own SSH settings: write only '${name}'` }]
@@ -45,9 +45,9 @@ function machineProblems(inventory: Partly<Inventory>): Problem[] {
 }
 
 /** `up` and `down` manage the directories of a member, and other users cannot read all of them. */
-function directoryProblems(inventory: Partly<Inventory>): Problem[] {
+function directoryProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { paths, nodes = {}, tls } = inventory
-  const found = machineEntries(inventory).flatMap(({ client, name }): [string, Problem][] => {
+  const found = machineEntries(inventory).flatMap(({ client, name }): [string, InventoryProblem][] => {
     const directory = tls?.clients?.[client]?.deliver?.directory
     if (directory === undefined || !Object.hasOwn(nodes, name)) return []
     const { config, data, wal } = { ...defaultPaths(paths), ...pathOptions(paths), ...nodes[name]?.paths }

@@ -4,7 +4,7 @@ import { quoted } from './address.ts'
 import { keysAt, placesOf, type Path } from './schema-keys.ts'
 import { kindName, wrongKind } from './wrong-kind.ts'
 
-export interface Problem {
+export interface InventoryProblem {
   path: Path
   reason: string
   next?: string
@@ -13,7 +13,7 @@ export interface Problem {
 type Issue = z.core.$ZodIssue
 
 /** Translates zod's issues into messages for the user, with the nearest valid word. */
-export function describe(issues: readonly Issue[], raw: unknown): Problem[] {
+export function describe(issues: readonly Issue[], raw: unknown): InventoryProblem[] {
   return issues.flatMap((issue) => problemsOf(issue, raw))
 }
 
@@ -31,7 +31,7 @@ function didYouMean(word: string, candidates: Iterable<string>): string {
   return meant === undefined ? '' : `; did you mean ${meant}?`
 }
 
-function problemsOf(issue: Issue, raw: unknown): Problem[] {
+function problemsOf(issue: Issue, raw: unknown): InventoryProblem[] {
   const { path } = issue
   switch (issue.code) {
     case 'unrecognized_keys':
@@ -79,7 +79,7 @@ function wrongWord(words: string[], path: Path, raw: unknown): string {
 }
 
 /** Reports the problems of the branch that the user probably meant, or the message of the whole union if that is unclear. */
-function unionProblems(issue: Extract<Issue, { code: 'invalid_union' }>, raw: unknown): Problem[] {
+function unionProblems(issue: Extract<Issue, { code: 'invalid_union' }>, raw: unknown): InventoryProblem[] {
   const { path } = issue
   const found = lookUp(path, raw)
   const branches = issue.errors.filter((errors) => !errors.some(isWrongKind))

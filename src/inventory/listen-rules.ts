@@ -1,14 +1,14 @@
 import { isLoopback, isWildcard, listensOf } from '../etcd/urls.ts'
 import { isAddress } from './address.ts'
 import type { Inventory } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import { endpoint } from './endpoint.ts'
 import type { Partly } from './partly.ts'
 
 type NodeParts = Partly<Inventory['nodes'][string]>
 
 /** Checks that etcd can open all sockets of a member, and that the certificates can name its addresses. */
-export function listenProblems({ nodes = {}, tls }: Partly<Inventory>): Problem[] {
+export function listenProblems({ nodes = {}, tls }: Partly<Inventory>): InventoryProblem[] {
   const hasNamesOnly = tls?.ipAddresses === false && tls.mode !== 'off'
   return Object.entries(nodes).flatMap(([name, node = {}]) =>
     [...socketProblems(node), ...(hasNamesOnly ? addressesWithoutName(node) : [])].map((problem) => ({
@@ -18,8 +18,8 @@ export function listenProblems({ nodes = {}, tls }: Partly<Inventory>): Problem[
   )
 }
 
-function socketProblems(node: NodeParts): Problem[] {
-  const overlaps = (['peer', 'client'] as const).flatMap((kind): Problem[] => {
+function socketProblems(node: NodeParts): InventoryProblem[] {
+  const overlaps = (['peer', 'client'] as const).flatMap((kind): InventoryProblem[] => {
     const all = listensOf(endpoint(node, kind))
     const wildcard = all.find(isWildcard)
     if (wildcard === undefined || all.length === 1) return []
@@ -31,7 +31,7 @@ function socketProblems(node: NodeParts): Problem[] {
   return [...overlaps, { path: ['client', 'loopback'], reason, next: 'set client.listen to an address of the host' }]
 }
 
-function addressesWithoutName({ address, peer, client }: NodeParts): Problem[] {
+function addressesWithoutName({ address, peer, client }: NodeParts): InventoryProblem[] {
   const places: [string[], unknown][] = [
     [['address'], peer?.address === undefined || client?.address === undefined ? address : undefined],
     [['peer', 'address'], peer?.address],

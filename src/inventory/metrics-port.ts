@@ -2,17 +2,17 @@ import { listenersOf } from '../etcd/listeners.ts'
 import { checkSettings } from '../etcd/settings/settings.ts'
 import { checkVersion } from '../etcd/releases/versions.ts'
 import type { Inventory } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import { endpoint } from './endpoint.ts'
 import type { Partly } from './partly.ts'
 
 const key = 'listen-metrics-urls'
 
 /** Finds a metrics URL on the client or peer port of the same member, with which etcd cannot start. Reports a common setting once. */
-export function metricsPortProblems({ version, settings = {}, nodes = {} }: Partly<Inventory>): Problem[] {
+export function metricsPortProblems({ version, settings = {}, nodes = {} }: Partly<Inventory>): InventoryProblem[] {
   const checked = checkVersion(version)
   if ('message' in checked) return []
-  const found = Object.entries(nodes).flatMap(([name, node = {}]): [string, Problem][] => {
+  const found = Object.entries(nodes).flatMap(([name, node = {}]): [string, InventoryProblem][] => {
     const { values } = checkSettings({ ...settings, ...node.settings }, checked.version)
     const listeners = listenersOf({ client: endpoint(node, 'client'), peer: endpoint(node, 'peer'), settings: values })
     const own = listeners.filter(({ what }) => what !== 'metrics')

@@ -1,5 +1,5 @@
 import type { Inventory, JumpOptions } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import { localPath } from './paths/local-path.ts'
 import type { Partly } from './partly.ts'
 import type { Surroundings } from './ssh.ts'
@@ -8,7 +8,7 @@ type Login = Partly<Pick<JumpOptions, 'key' | 'agent' | 'password'>>
 type Controller = Pick<Surroundings, 'home' | 'folder' | 'exists'>
 
 /** Reports SSH keys that do not exist, unless the inventory sets an agent or a password. One existing key of a list is enough. */
-export function missingKeys({ ssh, nodes = {} }: Partly<Inventory>, at: Controller): Problem[] {
+export function missingKeys({ ssh, nodes = {} }: Partly<Inventory>, at: Controller): InventoryProblem[] {
   const all = Object.entries(nodes)
   const isUsed = all.some(([, node]) => node?.ssh?.key === undefined)
   return [
@@ -23,7 +23,7 @@ export function missingKeys({ ssh, nodes = {} }: Partly<Inventory>, at: Controll
   ]
 }
 
-function jumpsAt(path: string[], jumps: unknown, at: Controller): Problem[] {
+function jumpsAt(path: string[], jumps: unknown, at: Controller): InventoryProblem[] {
   const several = Array.isArray(jumps)
   return [jumps].flat().flatMap((jump: unknown, index) => {
     const place = [...path, 'jump', ...(several ? [index] : [])]
@@ -31,7 +31,11 @@ function jumpsAt(path: string[], jumps: unknown, at: Controller): Problem[] {
   })
 }
 
-function missingAt(path: Problem['path'], { key, agent, password }: Login, at: Controller): Problem[] {
+function missingAt(
+  path: InventoryProblem['path'],
+  { key, agent, password }: Login,
+  at: Controller,
+): InventoryProblem[] {
   const hasAnotherWay = password !== undefined || (agent !== undefined && agent !== false)
   if (key === undefined || hasAnotherWay) return []
   const files = [key].flat().map((file) => localPath(file, at.home, at.folder))

@@ -1,10 +1,10 @@
 import type { Inventory } from './define.ts'
-import { describe, lookUp, pathText, type Problem } from './describe.ts'
+import { describe, lookUp, pathText, type InventoryProblem } from './describe.ts'
 import type { Partly } from './partly.ts'
 import { schema } from './schema.ts'
 
 /** Removes invalid parts, so that the rules between the other values can still be checked and all problems are reported at once. */
-export function soundPart(raw: unknown, problems: readonly Problem[]): Partly<Inventory> {
+export function soundPart(raw: unknown, problems: readonly InventoryProblem[]): Partly<Inventory> {
   const rest = withoutProblems(raw, problems)
   const parsed = schema.safeParse(rest)
   if (parsed.success) return parsed.data
@@ -14,7 +14,7 @@ export function soundPart(raw: unknown, problems: readonly Problem[]): Partly<In
   return more.length === 0 ? (rest as Partly<Inventory>) : soundPart(rest, more)
 }
 
-function withoutProblems(raw: unknown, problems: readonly Problem[]): unknown {
+function withoutProblems(raw: unknown, problems: readonly InventoryProblem[]): unknown {
   const wrong = new Set(problems.map(({ path }) => pathText(path)))
   return copy(raw, [])
 

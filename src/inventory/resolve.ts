@@ -5,7 +5,7 @@ import { usageError, DeployErrors } from '../base/errors.ts'
 import { ownUser } from '../base/own-user.ts'
 import { cluster } from './cluster.ts'
 import type { Inventory } from './define.ts'
-import { describe, pathText, type Problem } from './describe.ts'
+import { describe, pathText, type InventoryProblem } from './describe.ts'
 import { missingAddress } from './address-rules.ts'
 import { missingKeys } from './missing-keys.ts'
 import type { Cluster } from './model.ts'
@@ -15,7 +15,7 @@ import { judge } from './rules.ts'
 import { schema } from './schema.ts'
 import type { Surroundings } from './ssh.ts'
 
-export type Examined = { kind: 'right'; cluster: Cluster } | { kind: 'wrong'; problems: Problem[] }
+export type Examined = { kind: 'right'; cluster: Cluster } | { kind: 'wrong'; problems: InventoryProblem[] }
 
 export interface Examining extends Partial<Surroundings> {
   file: string
@@ -41,8 +41,8 @@ export function examineInventory(raw: unknown, { file, connects, ...given }: Exa
 /** Combines all problems in one error, for exit code 2. */
 export function refusal(
   file: string,
-  problems: readonly Problem[],
-  lineOf: (path: Problem['path']) => number | undefined,
+  problems: readonly InventoryProblem[],
+  lineOf: (path: InventoryProblem['path']) => number | undefined,
 ): DeployErrors {
   // Sort by line. Problems without a line come first.
   const placed = problems
@@ -57,7 +57,10 @@ export function refusal(
 }
 
 /** Skips nodes that have a problem already: the address may be set, but invalid. */
-function missingAddresses({ nodes = {} }: Partly<Inventory>, problems: readonly Problem[]): Problem[] {
+function missingAddresses(
+  { nodes = {} }: Partly<Inventory>,
+  problems: readonly InventoryProblem[],
+): InventoryProblem[] {
   const wrong = new Set(problems.flatMap(({ path }) => (path[0] === 'nodes' ? [path[1]] : [])))
   return Object.entries(nodes).flatMap(([name, node = {}]) => (wrong.has(name) ? [] : missingAddress(name, node)))
 }
@@ -75,7 +78,7 @@ function surroundings(): Omit<Surroundings, 'file' | 'folder'> {
 const most = 50
 
 /** Refuses an inventory of all machines, before hundreds of nodes are checked and reported one by one. */
-function nodeCountProblems(raw: unknown): Problem[] {
+function nodeCountProblems(raw: unknown): InventoryProblem[] {
   const nodes: unknown = typeof raw === 'object' && raw !== null && 'nodes' in raw ? raw.nodes : undefined
   const count = typeof nodes === 'object' && nodes !== null ? Object.keys(nodes).length : 0
   if (count <= most) return []

@@ -1,5 +1,5 @@
 import type { Inventory } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import { addressProblems } from './address-rules.ts'
 import { backupProblems, backupWarnings } from './backup-rules.ts'
 import { certificateFitProblems } from './certificate-fit.ts'
@@ -13,7 +13,7 @@ import { transportProblems } from './transport-rules.ts'
 import { atLeast, checkVersion, parseVersion } from '../etcd/releases/versions.ts'
 
 export interface Verdict {
-  problems: Problem[]
+  problems: InventoryProblem[]
   warnings: string[]
 }
 
@@ -58,7 +58,7 @@ function versionVerdict(version: string | undefined): Verdict {
 }
 
 function memberVerdict(names: string[]): Verdict {
-  const problems: Problem[] = []
+  const problems: InventoryProblem[] = []
   const seen = new Map<string, string>()
   for (const name of names) {
     const other = seen.get(name.toLowerCase())
@@ -88,9 +88,9 @@ export function countWarnings(count: number): string[] {
   return warnings
 }
 
-function lifetimeProblems({ leafDays, caYears, clients }: Partly<NonNullable<Inventory['tls']>>): Problem[] {
+function lifetimeProblems({ leafDays, caYears, clients }: Partly<NonNullable<Inventory['tls']>>): InventoryProblem[] {
   const caDays = (caYears ?? defaultCaYears) * 365
-  const outlives = (path: Problem['path'], days: number | undefined): Problem[] =>
+  const outlives = (path: InventoryProblem['path'], days: number | undefined): InventoryProblem[] =>
     days === undefined || days <= caDays
       ? []
       : [{ path, reason: `${days} days are longer than the CA is valid (tls.caYears: ${caDays / 365})` }]
@@ -124,7 +124,7 @@ function withoutEffect(tls: Partly<NonNullable<Inventory['tls']>>): string[] {
 }
 
 /** Before 3.5, etcd was a single Go module, whose version the module proxy does not accept. */
-function sourceProblems({ binaries, version = '' }: Partly<Inventory>): Problem[] {
+function sourceProblems({ binaries, version = '' }: Partly<Inventory>): InventoryProblem[] {
   const release = parseVersion(version)
   if (release === undefined || atLeast(release, '3.5.0')) return []
   // `{ folder: 'source' }` names a directory.

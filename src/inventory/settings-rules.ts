@@ -1,7 +1,7 @@
 import { checkSettings, type Problem as SettingProblem } from '../etcd/settings/settings.ts'
 import { checkVersion } from '../etcd/releases/versions.ts'
 import type { Inventory } from './define.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import type { Partly } from './partly.ts'
 import type { Verdict } from './rules.ts'
 
@@ -44,7 +44,7 @@ function unevenSettings(name: string, all: Values, own: Values): string[] {
   return uneven.map((flag) => `nodes.${name}.settings.${flag}: should be the same on all members`)
 }
 
-function located({ path, message, next }: SettingProblem, above: string[]): Problem {
+function located({ path, message, next }: SettingProblem, above: string[]): InventoryProblem {
   return { path: [...above, path], reason: next === undefined ? message : `${message}; ${next}` }
 }
 

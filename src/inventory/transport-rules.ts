@@ -1,12 +1,12 @@
 import type { Inventory, SshOptions } from './define.ts'
 import { machineEntries } from './delivery-rules.ts'
-import type { Problem } from './describe.ts'
+import type { InventoryProblem } from './describe.ts'
 import type { Partly } from './partly.ts'
 
 type Login = Partly<Omit<SshOptions, 'concurrency'>>
 
 /** The user must answer the prompts of the installed `ssh`, as a host chooses their text and could ask for any secret. */
-export function transportProblems(inventory: Partly<Inventory>): Problem[] {
+export function transportProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { ssh = {}, nodes = {} } = inventory
   const all = [
     ...Object.entries(nodes).map(([name, node]) => ({ path: ['nodes', name, 'ssh'], login: node?.ssh ?? {} })),
@@ -19,7 +19,7 @@ export function transportProblems(inventory: Partly<Inventory>): Problem[] {
   ]
 }
 
-function secretsOf(path: Problem['path'], login: Login): Problem[] {
+function secretsOf(path: InventoryProblem['path'], login: Login): InventoryProblem[] {
   const several = Array.isArray(login.jump)
   return [
     ...secretsAt(path, login),
@@ -30,7 +30,7 @@ function secretsOf(path: Problem['path'], login: Login): Problem[] {
   ]
 }
 
-function secretsAt(path: Problem['path'], login: Pick<Login, 'password' | 'passphrase'>): Problem[] {
+function secretsAt(path: InventoryProblem['path'], login: Pick<Login, 'password' | 'passphrase'>): InventoryProblem[] {
   return (['password', 'passphrase'] as const)
     .filter((key) => login[key] !== undefined)
     .map((key) => ({

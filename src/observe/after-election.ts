@@ -2,16 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { quorumOf } from '../etcd/quorum.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { memberHost, voters } from './members.ts'
-import { seeHosts, type SeeContext } from './hosts.ts'
+import { observeHosts, type ObserveContext } from './hosts.ts'
 import type { ObservedState } from './state.ts'
 
 /**
- * Reads like `seeHosts`, for checks that may refuse: if the leader has just failed, it waits until the other members have elected a new
+ * Reads like `observeHosts`, for checks that may refuse: if the leader has just failed, it waits until the other members have elected a new
  * one.
  */
-export async function observeAfterElection(context: SeeContext): Promise<ObservedState> {
+export async function observeAfterElection(context: ObserveContext): Promise<ObservedState> {
   for (let readingsLeft = 3; ; readingsLeft -= 1) {
-    const seen = await seeHosts(context)
+    const seen = await observeHosts(context)
     if (readingsLeft === 0 || !mayBeElecting(context.cluster, seen)) return seen
     await sleep(1000, undefined, { signal: context.signal })
   }

@@ -14,7 +14,7 @@ import { reached, type ObservedState } from './state.ts'
 import { shellFile } from '../base/shell-file.ts'
 
 /** The answers of one healthy member about the cluster, and about members whose hosts are unreachable. */
-export interface AskedSeen {
+export interface ClusterAnswers {
   /** The node that was asked. */
   through: string
   /** Undefined if the member did not answer. */
@@ -34,13 +34,13 @@ export async function askCluster(
   cluster: Cluster,
   { node, host, others }: { node: Node; host: Host; others: readonly string[] },
   signal: AbortSignal,
-): Promise<AskedSeen> {
+): Promise<ClusterAnswers> {
   const script: Script = { text: askScript, args: [...memberAccess(cluster, node), ...others] }
   const { stdout } = await runScript(host, script, { what: 'ask for alarms', signal, timeoutMs: 10_000 })
   return readAsked(node.name, others, stdout)
 }
 
-export function readAsked(through: string, others: readonly string[], stdout: string): AskedSeen {
+export function readAsked(through: string, others: readonly string[], stdout: string): ClusterAnswers {
   const lines = stdout.split('\n')
   const answer = (name: string): string =>
     lines

@@ -1,6 +1,6 @@
 import { BlockList, isIP } from 'node:net'
 
-import type { AddressSeen, ReachedHost } from './state.ts'
+import type { ObservedAddress, ReachedHost } from './state.ts'
 
 /**
  * The addresses of a host from which its member may connect to peers: etcd compares them with the peer certificate. Service addresses
@@ -29,11 +29,11 @@ export function sourcesTowards(host: Pick<ReachedHost, 'addresses'>, targets: re
 }
 
 /** Whether the host connects from this address only if a route says so. */
-function isUnused(seen: AddressSeen, all: readonly AddressSeen[]): boolean {
+function isUnused(seen: ObservedAddress, all: readonly ObservedAddress[]): boolean {
   return virtualDevice.test(seen.device) || isNoSource(seen) || isFloating(seen, all)
 }
 
-function isInNetworkOf({ address, prefix }: AddressSeen, target: string): boolean {
+function isInNetworkOf({ address, prefix }: ObservedAddress, target: string): boolean {
   if (prefix === undefined) return false
   const family = isIP(target) === 6 ? 'ipv6' : 'ipv4'
   const network = new BlockList()
@@ -49,7 +49,7 @@ export const virtualDevice =
  * The kernel uses no secondary IPv4 address and no deprecated IPv6 address for new connections. It may use temporary ones (RFC 8981), but
  * they change within a day, too often for a certificate: that needs `sans` and a permanent address.
  */
-function isNoSource({ flags = [] }: AddressSeen): boolean {
+function isNoSource({ flags = [] }: ObservedAddress): boolean {
   return flags.some((flag) => ['secondary', 'deprecated', 'temporary'].includes(flag))
 }
 
@@ -57,7 +57,10 @@ function isNoSource({ flags = [] }: AddressSeen): boolean {
  * An address without its own network usually belongs to a service: kube-vip and keepalived add such addresses, also to the loopback device.
  * Exceptions are the only address of a device (some clouds give hosts a single /32) and addresses from DHCP.
  */
-function isFloating({ address, device, prefix, flags = [] }: AddressSeen, all: readonly AddressSeen[]): boolean {
+function isFloating(
+  { address, device, prefix, flags = [] }: ObservedAddress,
+  all: readonly ObservedAddress[],
+): boolean {
   const isIpv6 = address.includes(':')
   if (prefix !== (isIpv6 ? 128 : 32) || flags.includes('dynamic')) return false
   const others = all.filter((other) => other.device === device && other.address.includes(':') === isIpv6)

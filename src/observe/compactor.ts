@@ -3,14 +3,14 @@ import { shellFile } from '../base/shell-file.ts'
 import { runScript } from '../engine/run-script.ts'
 import { memberToAsk } from './ask-cluster.ts'
 import { memberAccess } from './etcdctl-shell.ts'
-import type { SeeContext } from './hosts.ts'
+import type { ObserveContext } from './hosts.ts'
 import { reachedHosts, type ObservedState } from './state.ts'
 
 /** The program that regularly deletes old revisions. */
 export type Compactor = 'etcd' | 'kube-apiserver' | 'none' | 'unknown'
 
-export async function seeCompactor(
-  { cluster, connections, signal }: SeeContext,
+export async function observeCompactor(
+  { cluster, connections, signal }: ObserveContext,
   seen: ObservedState,
 ): Promise<Compactor> {
   const processes = reachedHosts(seen).flatMap(([, { process }]) => process ?? [])

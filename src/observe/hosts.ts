@@ -10,7 +10,7 @@ import { readHost } from './parse/host.ts'
 import type { ObservedState } from './state.ts'
 import type { ProbeOf } from './probe/parsed.ts'
 
-export interface SeeContext {
+export interface ObserveContext {
   cluster: Cluster
   connections: ReadonlyMap<string, Connection>
   emit: Emit
@@ -18,8 +18,8 @@ export interface SeeContext {
 }
 
 /** Reads all hosts and members, each host with one command. A host that hangs delays the result by seconds only. */
-export async function seeHosts(
-  { cluster, ...context }: SeeContext,
+export async function observeHosts(
+  { cluster, ...context }: ObserveContext,
   more: readonly ProbeOf[] = [],
 ): Promise<ObservedState> {
   const moreOf = (host: string) => more.map((of) => of(clusterOn(cluster, host)))

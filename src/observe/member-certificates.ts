@@ -2,7 +2,7 @@ import { layoutOf } from '../etcd/layout.ts'
 import { readCertificates, type Certificate } from '../pki/certificate.ts'
 import { daysLeft, isDue } from '../pki/reissue.ts'
 import { reached, type ObservedState } from './state.ts'
-import type { ServedSeen, WireSeen } from './network/tls-endpoints.ts'
+import type { ObservedHandshake, ObservedWire } from './network/tls-endpoints.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 
 export interface CertificateStatus {
@@ -22,7 +22,7 @@ export interface CertificateStatus {
 interface CertificateSources {
   cluster: Cluster
   seen: ObservedState
-  wire: ReadonlyMap<NodeName, WireSeen>
+  wire: ReadonlyMap<NodeName, ObservedWire>
   now: Date
 }
 
@@ -61,7 +61,7 @@ export function certificatesOnDisk({ seen }: CertificateSources, host: string, p
 
 function certificateStatus(
   use: Use,
-  served: ServedSeen | undefined,
+  served: ObservedHandshake | undefined,
   [file]: Certificate[],
   now: Date,
 ): CertificateStatus {

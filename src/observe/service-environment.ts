@@ -1,6 +1,6 @@
 import { serviceLines, variablesOf, type UnitLine } from '../etcd/service/unit-lines.ts'
 import { envValues } from '../etcd/settings/env-file.ts'
-import type { AddedToService, ProcessSeen } from './state.ts'
+import type { AddedToService, ObservedProcess } from './state.ts'
 
 /** A setting of a drop-in, with the file that holds it. */
 export interface AddedLine extends UnitLine {
@@ -72,7 +72,7 @@ export function isForEtcd(name: string): boolean {
  * The process without variables that only other sources set. A restart would not remove them, so they are no drift. preflight/service.ts
  * refuses harmful ones.
  */
-export function withoutGiven(process: ProcessSeen, added: AddedToService, envText = ''): ProcessSeen {
+export function withoutGiven(process: ObservedProcess, added: AddedToService, envText = ''): ObservedProcess {
   const own = envValues(envText)
   const given = new Set(givenVariables(added, '').map(({ name }) => name))
   if (given.size === 0) return process

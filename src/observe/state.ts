@@ -6,10 +6,10 @@ import type { OperationRecord } from '../engine/operation.ts'
 
 /** The observed state: one record for each host, and the cluster as the reachable members report it. */
 export interface ObservedState {
-  hosts: ReadonlyMap<NodeName, HostSeen>
+  hosts: ReadonlyMap<NodeName, ObservedHost>
 }
 
-export type HostSeen = UnreachableHost | ReachedHost
+export type ObservedHost = UnreachableHost | ReachedHost
 
 export interface UnreachableHost {
   kind: 'unreachable'
@@ -20,25 +20,25 @@ export interface ReachedHost {
   kind: 'reached'
   /** The program that records the whole SSH session. */
   recorder?: string | undefined
-  clock: ClockSeen
+  clock: ObservedClock
   kernel: string
   /** The output of `uname -m`; `architecture` is etcd's name for it. */
   machine: string
   architecture: Architecture | undefined
   systemd: number
   hostNames: string[]
-  addresses: AddressSeen[]
+  addresses: ObservedAddress[]
   accounts: { user: boolean; group: boolean; adminGroup: boolean }
-  unit: UnitSeen
+  unit: ObservedUnit
   added: AddedToService
   /** Packages of the distribution that contain an etcd server, with their status in dpkg's words. */
   packages?: readonly { name: string; status: string }[]
-  process: ProcessSeen | undefined
+  process: ObservedProcess | undefined
   /** The member runs as another tool has set it up, and `process` describes it. */
   found?: FoundMember | undefined
   /** This run has returned the member to its previous tool. */
   isReturned?: true
-  files: ReadonlyMap<string, FileSeen>
+  files: ReadonlyMap<string, ObservedFile>
   /** Entries of the data directory, of a separate WAL directory, and of the directory for settings. */
   dataEntries: string[]
   walEntries: string[]
@@ -59,14 +59,14 @@ export interface ReachedHost {
   /** The directories in which sudo looks for commands, if they are known. */
   sudoPath?: readonly string[] | undefined
   fstab: string[]
-  listening: SocketSeen[]
+  listening: ObservedSocket[]
   /** Other processes that are called etcd or use our data directory. Read only while our service has no process. */
   others: OtherEtcd[]
   /** The output of `ss` about our ports, if the host has `ss`. */
   holders: string
-  formed: FormedSeen | undefined
+  formed: ObservedFormedMarker | undefined
   operation: OperationRecord | undefined
-  etcd: EtcdSeen | undefined
+  etcd: ObservedEtcd | undefined
   /** The size of the database of a stopped member, as it counts for the quota. */
   storedBytes?: number | undefined
   /** The first top-level keys of the v2 API. `isServed`: the member has listed them; otherwise they were found in its files. */
@@ -78,7 +78,7 @@ export interface ReachedHost {
   /** The addresses that this host finds for nodes whose peer address is a name. */
   peerAddresses?: ReadonlyMap<NodeName, string>
   /** The host's own firewall. Absent if not checked. */
-  firewall?: FirewallSeen | undefined
+  firewall?: ObservedFirewall | undefined
 }
 
 /** The output of a probe's script, and its exit status. */
@@ -90,13 +90,13 @@ export interface Answer {
 /** `rejected`: a firewall rejected the connection; `blocked`: there was no answer; `unroutable`: the host has no route to the address. */
 export type PeerReached = 'open' | 'blocked' | 'rejected' | 'unroutable' | 'unresolved'
 
-export type FirewallSeen =
+export type ObservedFirewall =
   | { kind: 'none' | 'ufw' | 'iptables' }
   | { kind: 'firewalld'; zones: ReadonlyMap<string, string> }
   /** `inet filter input`: the chains that filter new connections. */
   | { kind: 'nft'; chains: readonly string[] }
 
-export interface AddressSeen {
+export interface ObservedAddress {
   address: string
   /** The network device, if known. */
   device: string
@@ -108,7 +108,7 @@ export interface AddressSeen {
   isRouteSource?: boolean
 }
 
-export interface SocketSeen {
+export interface ObservedSocket {
   address: string
   port: number
 }
@@ -117,7 +117,7 @@ export interface OtherEtcd {
   pid: string
   /** The systemd unit; empty if there is none. */
   unit: string
-  listening: SocketSeen[]
+  listening: ObservedSocket[]
   /** etcd-deploy has written that unit, for another inventory. */
   isManaged?: true
   /** The `member` directories in which it has open files. */
@@ -125,13 +125,13 @@ export interface OtherEtcd {
 }
 
 /** The host's clock was read between these two moments of the controller's clock. */
-export interface ClockSeen {
+export interface ObservedClock {
   hostMs: number
   earliestMs: number
   latestMs: number
 }
 
-export interface UnitSeen {
+export interface ObservedUnit {
   loaded: boolean
   /** An administrator has masked it, so that it cannot start. */
   isMasked?: boolean
@@ -147,21 +147,21 @@ export interface UnitSeen {
 /** Settings for the member's service that come from neither its unit file nor etcd-deploy. */
 export interface AddedToService {
   /** Drop-ins, in the order in which systemd looks for them. */
-  dropIns: readonly TextSeen[]
+  dropIns: readonly ObservedText[]
   /** Files in `EnvironmentFile=`, with only their variables for etcd. */
-  environmentFiles: readonly TextSeen[]
+  environmentFiles: readonly ObservedText[]
   /** Variables for etcd that systemd gives to every service. */
   environment: Readonly<Record<string, string>>
   /** The lines of systemd's own configuration that set them. */
-  environmentLines: readonly TextSeen[]
+  environmentLines: readonly ObservedText[]
 }
 
-export interface TextSeen {
+export interface ObservedText {
   path: string
   text: string
 }
 
-export interface ProcessSeen {
+export interface ObservedProcess {
   executable: string
   /** Seconds since its start. */
   upS: number
@@ -170,7 +170,7 @@ export interface ProcessSeen {
   dataIsDeleted?: true
 }
 
-export interface FileSeen {
+export interface ObservedFile {
   type: 'file' | 'directory' | 'link' | 'other'
   mode: number
   owner: string
@@ -183,14 +183,14 @@ export interface FileSeen {
 }
 
 /** The record of the cluster that the host keeps outside the data directory. */
-export interface FormedSeen {
+export interface ObservedFormedMarker {
   cluster: string
   clusterId: string
   token: string
   formedAt: string
 }
 
-export interface EtcdSeen {
+export interface ObservedEtcd {
   /** A linearizable read through this member succeeded: it has quorum and has applied everything that the leader had committed. */
   healthy: boolean
   /** `LOCAL REMOTE 01`, the format of /proc/net/tcp, for established connections to the peers' ports. Absent if not read. */
@@ -229,7 +229,10 @@ export function withHost(
   return { ...seen, hosts: new Map(seen.hosts).set(host, { ...before, ...change(before) }) }
 }
 
-export function withFiles(host: ReachedHost, files: Iterable<[string, FileSeen | undefined]>): ReachedHost['files'] {
+export function withFiles(
+  host: ReachedHost,
+  files: Iterable<[string, ObservedFile | undefined]>,
+): ReachedHost['files'] {
   const after = new Map(host.files)
   for (const [path, file] of files) {
     if (file === undefined) after.delete(path)

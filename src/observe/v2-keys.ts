@@ -33,7 +33,7 @@ export function v2Warnings(seen: ObservedState): Problem[] {
   return [{ error: new DeployError({ message, next }), warning: true }]
 }
 
-export function tellV2Keys({ emit }: { emit: Emit }, seen: ObservedState): void {
+export function warnOfV2Keys({ emit }: { emit: Emit }, seen: ObservedState): void {
   for (const { error } of v2Warnings(seen)) emit({ type: 'warning', message: error.message, next: error.next })
 }
 

@@ -24,12 +24,12 @@ export function foreignCa(certificates: readonly Certificate[], keyObject: KeyOb
   throw usageError(`"${certificate.subject}" ${reason.is}`, reason.next)
 }
 
-interface Problem {
+interface CaProblem {
   is: string
   next?: string
 }
 
-function problem(certificate: Certificate, now: Date): Problem | undefined {
+function problem(certificate: Certificate, now: Date): CaProblem | undefined {
   const { isCa, notBefore, notAfter, key, usages } = certificate
   if (!isCa) return { is: 'is not a CA: it lacks CA:TRUE in its basic constraints, or keyCertSign in its key usage' }
   if (notAfter <= now) {

@@ -4,14 +4,14 @@ import { matchesKey, signedBy, type Certificate, type DistinguishedName } from '
 import { usagesOf, type LeafRequest } from './leaf.ts'
 
 /** The desired properties of a certificate, except its age, which `daysLeft` checks. */
-export type LeafWanted = Omit<LeafRequest, 'notBefore' | 'days'> & {
+export type DesiredLeaf = Omit<LeafRequest, 'notBefore' | 'days'> & {
   ca: Certificate
   /** Addresses that it may contain, but need not. */
   mayName?: ReadonlySet<string>
 }
 
 /** Reasons to reissue this certificate, one line for each difference. Empty if it is correct. */
-export function reissueReasons(leaf: KeyPair, wanted: LeafWanted): string[] {
+export function reissueReasons(leaf: KeyPair, wanted: DesiredLeaf): string[] {
   const { certificate } = leaf
   const lacking = usagesOf(wanted.kind).filter((usage) => !certificate.usages.includes(usage))
   return [
@@ -55,7 +55,7 @@ function subjectReasons(seen: DistinguishedName, wanted: DistinguishedName): str
     .map((field) => `its ${words[field]} is ${quoted(seen[field])}, wanted ${quoted(wanted[field])}`)
 }
 
-function setReasons(certificate: Certificate, wanted: LeafWanted): string[] {
+function setReasons(certificate: Certificate, wanted: DesiredLeaf): string[] {
   const seen = new Set([...certificate.dnsNames, ...certificate.ipAddresses])
   const names = new Set([...wanted.dnsNames, ...wanted.ipAddresses])
   const missing = [...names].filter((name) => !seen.has(name))

@@ -138,7 +138,7 @@ function memberProblems(cluster: Cluster, seen: ObservedState, { joins, leaves }
 
 function differs(cluster: Cluster, node: Node, member: MemberEntry, seen: ObservedState): Problem[] {
   const [now] = member.peerUrls
-  if (now !== undefined && !(isAt(cluster, node, member) && hasWantedProtocol(cluster, node, member)))
+  if (now !== undefined && !(isAt(cluster, node, member) && hasDesiredProtocol(cluster, node, member)))
     return moved(cluster, node, now, seen)
   const on = reached(seen, node.name)
   // A member publishes its name when it starts, so a conversion can change it, and a return changes it back.
@@ -155,7 +155,7 @@ function differs(cluster: Cluster, node: Node, member: MemberEntry, seen: Observ
 }
 
 /** While TLS is being enabled, some members are known by https and others still by http. */
-function hasWantedProtocol({ tls, ...rest }: Cluster, node: Node, { peerUrls }: MemberEntry): boolean {
+function hasDesiredProtocol({ tls, ...rest }: Cluster, node: Node, { peerUrls }: MemberEntry): boolean {
   const { protocol } = new URL(peerUrl({ tls, ...rest }, node))
   return tls.plain !== undefined || peerUrls.some((url) => url.startsWith(protocol))
 }

@@ -15,7 +15,7 @@ export function quotaProblems(cluster: Cluster, seen: ObservedState): Problem[] 
   const quotas = reachedHosts(seen).flatMap(([, on]) => quotaNow(cluster, on) ?? [])
   const found = cluster.nodes.flatMap((node) => {
     const on = reached(seen, node.name)
-    const wanted = wantedQuota(node)
+    const wanted = desiredQuota(node)
     if (on === undefined || wanted === undefined) return []
     // A member that does not run has about the same data as the others, and a new member gets theirs.
     const size = on.etcd?.status?.dbSizeBytes ?? Math.max(0, ...sizes)
@@ -61,10 +61,10 @@ export function writtenQuotaProblems(cluster: Cluster, seen: ObservedState): Pro
 
 /** Nodes that would reject writes after the restore of a snapshot of this size, and the text for their quota. */
 export function quotaBelow(cluster: Cluster, sizeBytes: number): { names: string[]; quota: string } | undefined {
-  const short = cluster.nodes.filter((node) => sizeBytes >= (wantedQuota(node) ?? Infinity))
+  const short = cluster.nodes.filter((node) => sizeBytes >= (desiredQuota(node) ?? Infinity))
   const [first] = short
   if (first === undefined) return undefined
-  return { names: short.map(({ name }) => name), quota: quotaText(wantedQuota(first) ?? 0, isQuotaSet(first)) }
+  return { names: short.map(({ name }) => name), quota: quotaText(desiredQuota(first) ?? 0, isQuotaSet(first)) }
 }
 
 /** Rounded up: a database that is just above the quota must not look smaller. */
@@ -79,7 +79,7 @@ const waysToFreeSpace = [
   'or make the database smaller: etcd-deploy space --reclaim',
 ]
 
-function wantedQuota({ settings }: Node): number | undefined {
+function desiredQuota({ settings }: Node): number | undefined {
   return quotaOf(settings[setting])
 }
 

@@ -1,5 +1,5 @@
 import type { Renewal } from '../desired/renewal.ts'
-import type { RemovedMember, SnapshotWanted, StageTarget } from '../desired/state.ts'
+import type { RemovedMember, DesiredSnapshot, StageTarget } from '../desired/state.ts'
 import type { Emit } from '../engine/events.ts'
 import type { OperationRecord } from '../engine/operation.ts'
 import type { Cluster, NodeName, RevealSecret } from '../inventory/model.ts'
@@ -8,7 +8,7 @@ import type { CaChange } from '../desired/cluster-pki.ts'
 import type { BroughtBinaries } from '../desired/fetch-binaries.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { ProbeOf } from '../observe/probe/parsed.ts'
-import type { HostSeen, ObservedState } from '../observe/state.ts'
+import type { ObservedHost, ObservedState } from '../observe/state.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {
@@ -32,7 +32,7 @@ export interface ClusterChange {
   /** Read each host, besides the usual probes. */
   probes?: readonly ProbeOf[]
   /** Corrects what the probes have read of a host. */
-  correct?(cluster: Cluster, name: NodeName, on: HostSeen): HostSeen
+  correct?(cluster: Cluster, name: NodeName, on: ObservedHost): ObservedHost
   /** Further reasons to refuse, with the cluster of the inventory and all hosts. Runs again before every change. */
   check?(run: Pick<ProviderOptions, 'cluster' | 'may'>, seen: ObservedState): Problem[]
   /** Whether all members that do not serve restart at the same time, because none can start alone. */
@@ -49,7 +49,7 @@ export interface ClusterChange {
   /** Removes this member permanently. Problems of its host are ignored. */
   leaves?: RemovedMember
   /** Bootstraps the cluster with this data. */
-  restores?: SnapshotWanted
+  restores?: DesiredSnapshot
 }
 
 /** A change of one cluster, and what the provider needs to prepare it. */

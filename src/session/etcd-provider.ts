@@ -20,7 +20,7 @@ import type { Session } from './session.ts'
 import { clusterProblems, isNarrowedUp, withoutRemoved } from './cluster-problems.ts'
 import { fittingFormation } from './fitting-formation.ts'
 import type { StageTarget, DesiredState, EtcdChange } from '../desired/state.ts'
-import { membersWanted } from '../desired/build-members.ts'
+import { desiredMembers } from '../desired/build-members.ts'
 import { expiredCaProblems, validityProblems } from '../preflight/certificate-validity.ts'
 import type { StoredState } from '../state/state.ts'
 import { readSecrets } from './step-inputs.ts'
@@ -35,7 +35,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   readonly #pki: ClusterPki
   #binaries: Promise<BroughtBinaries> | undefined
   #before: ObservedState | undefined
-  #hasSeenCluster = false
+  #hasObservedCluster = false
   certainToChange = false
   #store: PkiStore | undefined
   /** The facts in `pki/` at the start of the run, which changes them. */
@@ -67,7 +67,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
     probes.push(...this.#moreProbes(host))
     // Before a bootstrap, the peer ports must be reachable. Existing members wait for each other.
-    const asksPeers = when === 'before changes' && !this.#hasSeenCluster
+    const asksPeers = when === 'before changes' && !this.#hasObservedCluster
     return asksPeers ? [...probes, peersProbe(this.#cluster, node)] : probes
   }
 
@@ -92,17 +92,19 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       ),
     }
     this.#before = seen
-    this.#hasSeenCluster ||= reachedHosts(seen).some(([, on]) => on.formed !== undefined || on.process !== undefined)
+    this.#hasObservedCluster ||= reachedHosts(seen).some(
+      ([, on]) => on.formed !== undefined || on.process !== undefined,
+    )
     return seen
   }
 
   check = (all: ObservedState): Problem[] => {
-    const isFormed = this.#hasSeenCluster || this.#recorded.isFormed
+    const isFormed = this.#hasObservedCluster || this.#recorded.isFormed
     const { left } = this.#recorded
     return clusterProblems(this.#options, { cluster: this.#cluster, store: this.#store, isFormed, left }, all)
   }
 
-  checkWanted = (_: DesiredState, all: ObservedState): Problem[] => {
+  checkDesired = (_: DesiredState, all: ObservedState): Problem[] => {
     const seen = withoutRemoved(this.#cluster, this.#options, all)
     return [
       // An expired CA is no obstacle to its replacement.
@@ -152,7 +154,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       leaves: leaves && { name: leaves.name, id: leaves.id, ...(leaves.node?.paths && { paths: leaves.node.paths }) },
       restartTogether,
       ...(restartTogether && { together: true as const }),
-      members: membersWanted({
+      members: desiredMembers({
         cluster,
         seen,
         formation,

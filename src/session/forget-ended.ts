@@ -20,7 +20,7 @@ export async function forgetStopped(
   const { cluster } = session
   const store = await session.state.openPki()
   const ended = endedMembersOf(cluster, store)
-  const states = await seeEnded(session, ended)
+  const states = await observeEnded(session, ended)
   const stopped = ended.filter((member) => states.get(member) === 'stopped')
   // If `pki/` cannot be written, later commands warn again, but this one can continue.
   if (stopped.length > 0)
@@ -50,7 +50,7 @@ export async function forgetHost(
   const { cluster } = session
   const store = await session.state.openPki()
   const members = (store?.ended ?? []).filter(({ peer }) => peer.address === address)
-  const states = await seeEnded(session, members)
+  const states = await observeEnded(session, members)
   const running = members.find((member) => states.get(member) === 'runs')
   if (running !== undefined) {
     const { message, next } = endedWarning(cluster, running, 'still runs')
@@ -65,7 +65,7 @@ export async function forgetHost(
 type EndedState = 'stopped' | 'runs'
 
 /** Reads the hosts of members of ended clusters. Asks the user no questions for them, and waits only a few seconds for each host. */
-export async function seeEnded<Member extends RecordedMember>(
+export async function observeEnded<Member extends RecordedMember>(
   { cluster, reveal, signal }: Pick<Session, 'cluster' | 'reveal' | 'signal'>,
   members: readonly Member[],
 ): Promise<Map<Member, EndedState>> {

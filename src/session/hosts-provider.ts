@@ -23,7 +23,7 @@ export function hostsProvider(cluster: Cluster, recorded: OperationRecord | unde
       hosts: new Map([...readings].map(([name, reading]) => [name, readHost(cluster, reading)])),
     }),
     check: (seen) => [...otherOperation(recorded, seen), ...unreachableHosts(cluster, seen)],
-    checkWanted: () => [],
+    checkDesired: () => [],
     guard: (change, _, seen) => guard(cluster, change, seen),
     prepare: () => Promise.resolve({ cluster, formation: { kind: 'bootstrap', token: '' }, members: new Map() }),
   }

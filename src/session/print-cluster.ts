@@ -7,13 +7,13 @@ import { memberList } from '../observe/members.ts'
 import type { ObservedState } from '../observe/state.ts'
 import type { Session } from './session.ts'
 
-export function tellEndpoints(emit: Emit, cluster: Cluster): void {
+export function reportEndpoints(emit: Emit, cluster: Cluster): void {
   const urls = cluster.nodes.flatMap((node) => clientUrls(cluster, node))
   emit({ type: 'note', message: `endpoints: ${urls.join(',')}` })
 }
 
 /** Warns about alarms: with one, the cluster may reject writes although its members are healthy. */
-export function tellAlarms({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, seen: ObservedState): void {
+export function warnOfAlarms({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, seen: ObservedState): void {
   for (const { kind, member, message, next } of clusterAlarms(activeAlarms(seen), cluster, memberList(seen)))
     emit({ type: 'warning', ...(member === null ? {} : { host: member }), message: `alarm ${kind}: ${message}`, next })
 }

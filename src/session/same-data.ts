@@ -1,12 +1,12 @@
 import { asWarnings, refusal, type Problem } from '../engine/problem.ts'
-import type { SeeContext } from '../observe/hosts.ts'
+import type { ObserveContext } from '../observe/hosts.ts'
 import { compareHashes, hasDifferences, type Integrity } from '../observe/integrity/compare-hashes.ts'
 import { readHashes } from '../observe/integrity/read-hashes.ts'
 import type { ObservedState } from '../observe/state.ts'
 import { hashesText } from '../observe/integrity/hashes-text.ts'
 
 /** Refuses a change if the data of the members differs. A member that cannot be compared causes a warning. */
-export async function checkSameData(context: SeeContext, seen: ObservedState): Promise<Problem[]> {
+export async function checkSameData(context: ObserveContext, seen: ObservedState): Promise<Problem[]> {
   const integrity = compareHashes(await readHashes(context, seen))
   if (integrity.verdict === 'equal') return []
   if (!hasDifferences(integrity)) return asWarnings(integrityProblems(integrity, integrity.message))

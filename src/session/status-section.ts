@@ -1,7 +1,7 @@
 import type { Cluster, NodeName } from '../inventory/model.ts'
-import type { SeeContext } from '../observe/hosts.ts'
+import type { ObserveContext } from '../observe/hosts.ts'
 import type { RejectedSource } from '../observe/network/rejected-sources.ts'
-import type { WireSeen } from '../observe/network/tls-endpoints.ts'
+import type { ObservedWire } from '../observe/network/tls-endpoints.ts'
 import type { ObservedState } from '../observe/state.ts'
 import type { PkiStore } from '../pki/store.ts'
 import type { Colors } from '../ui/colors.ts'
@@ -13,7 +13,7 @@ import type { MachineContext } from './machines.ts'
  */
 export interface StatusSection<Json = object, Found = unknown> {
   /** Reads the hosts of the members, in parallel with the last requests of `status`. */
-  read?(context: SeeContext, pki: PkiStore | undefined): Promise<Found>
+  read?(context: ObserveContext, pki: PkiStore | undefined): Promise<Found>
   /** Reads other machines, from the start of `status`. This needs logins, so `--watch` repeats it only once a minute. */
   readMachines?(context: MachineContext): Promise<Found>
   evaluate(facts: StatusFacts, found: Found | undefined): { json: Json; warnings?: StatusWarning[] }
@@ -36,7 +36,7 @@ export interface StatusSection<Json = object, Found = unknown> {
 export interface StatusFacts {
   cluster: Cluster
   seen: ObservedState
-  wire: ReadonlyMap<NodeName, WireSeen>
+  wire: ReadonlyMap<NodeName, ObservedWire>
   /** Members that connect to their peers from an address that their certificate does not name. */
   rejected?: readonly RejectedSource[]
   /** Undefined if no member has answered. */

@@ -1,6 +1,6 @@
 import type { EtcdStage } from '../desired/state.ts'
 import { DeployError } from '../base/errors.ts'
-import { seeHosts } from '../observe/hosts.ts'
+import { observeHosts } from '../observe/hosts.ts'
 import { isHealthy } from '../observe/members.ts'
 import { reachedHosts } from '../observe/state.ts'
 import type { ClusterChange } from './cluster-change.ts'
@@ -73,6 +73,6 @@ export function withOptionalFiles(stages: readonly EtcdStage[]): EtcdStage[] {
 }
 
 async function hasMemberDown(session: Session): Promise<boolean> {
-  const hosts = reachedHosts(await seeHosts(session)).map(([, on]) => on)
+  const hosts = reachedHosts(await observeHosts(session)).map(([, on]) => on)
   return hosts.some(({ formed }) => formed !== undefined) && !hosts.every((on) => isHealthy(on))
 }

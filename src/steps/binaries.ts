@@ -6,8 +6,8 @@ import { managedHeader } from '../etcd/service/unit.ts'
 import { atLeast } from '../etcd/releases/versions.ts'
 import { pushedVersion } from '../observe/pushed-version.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
-import { reachedHosts, withFiles, type FileSeen, type ReachedHost } from '../observe/state.ts'
-import { seenOnce, textFile, type FileWant } from '../desired/file.ts'
+import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '../observe/state.ts'
+import { onceInstalled, textFile, type DesiredFile } from '../desired/file.ts'
 import type { DesiredState, EtcdChange, EtcdStep } from '../desired/state.ts'
 import { hostChange } from './host-change.ts'
 import { shellFile } from '../base/shell-file.ts'
@@ -49,7 +49,12 @@ export function pushAsItStarts(want: DesiredState, host: NodeName, on: ReachedHo
 
 const beginStart = shellFile(import.meta.url, './begin-start.sh')
 
-function pushOf({ cluster }: DesiredState, host: NodeName, on: ReachedHost, wanted: readonly FileWant[]): EtcdChange[] {
+function pushOf(
+  { cluster }: DesiredState,
+  host: NodeName,
+  on: ReachedHost,
+  wanted: readonly DesiredFile[],
+): EtcdChange[] {
   const missing = missingOf(cluster, on, wanted)
   if (missing.length === 0) return []
   const { binarySums, wasReady } = layoutOf(cluster)
@@ -85,11 +90,11 @@ function deniedByFapolicyd(cluster: Cluster, host: NodeName, stderr: string): Er
 }
 
 /** The arguments of write-sums.sh from `header` on. */
-export function sumsArguments(cluster: Cluster, wanted: readonly FileWant[]): string[] {
+export function sumsArguments(cluster: Cluster, wanted: readonly DesiredFile[]): string[] {
   return [managedHeader(cluster), cluster.version, ...wanted.flatMap(({ content, path }) => [content.sha256, path])]
 }
 
-export function missingOf(cluster: Cluster, on: ReachedHost, wanted: readonly FileWant[]): FileWant[] {
+export function missingOf(cluster: Cluster, on: ReachedHost, wanted: readonly DesiredFile[]): DesiredFile[] {
   return wanted.filter((want) => binarySum(cluster, on, want.path) !== want.content.sha256)
 }
 
@@ -102,7 +107,7 @@ export function hasVerifiedBinaries(cluster: Cluster, on: ReachedHost): boolean 
   )
 }
 
-export function nameOf({ path }: Pick<FileWant, 'path'>): string {
+export function nameOf({ path }: Pick<DesiredFile, 'path'>): string {
   return path.slice(path.lastIndexOf('/') + 1)
 }
 
@@ -116,12 +121,12 @@ function binarySum(cluster: Cluster, on: ReachedHost, path: string): string | un
 }
 
 /** Predicts the observed state of the binaries after the push. */
-export function pushed(cluster: Cluster, wanted: readonly FileWant[]): [string, FileSeen][] {
-  const lines = wanted.map((want) => `${want.content.sha256} ${seenOnce(want).size} 0 ${want.path}\n`)
+export function pushed(cluster: Cluster, wanted: readonly DesiredFile[]): [string, ObservedFile][] {
+  const lines = wanted.map((want) => `${want.content.sha256} ${onceInstalled(want).size} 0 ${want.path}\n`)
   const text = `${managedHeader(cluster)}\n# etcd ${cluster.version}\n${lines.join('')}`
   const rights = { mode: 0o644, owner: 'root', group: 'root' }
   const sums = textFile(layoutOf(cluster).binarySums, text, rights)
-  return [...wanted, sums].map((want) => [want.path, seenOnce(want)])
+  return [...wanted, sums].map((want) => [want.path, onceInstalled(want)])
 }
 
 const installBinaries = shellFile(import.meta.url, './install-binaries.sh')

@@ -1,8 +1,8 @@
 import type { NodeName } from '../inventory/model.ts'
-import { differing, putFiles, type FileWant } from '../desired/file.ts'
+import { differing, putFiles, type DesiredFile } from '../desired/file.ts'
 import { hasWholeMember } from '../observe/member-data.ts'
-import { runsAsWanted } from '../desired/compare-process.ts'
-import { reachedHosts, withHost, type ReachedHost, type ObservedState, type UnitSeen } from '../observe/state.ts'
+import { runsAsDesired } from '../desired/compare-process.ts'
+import { reachedHosts, withHost, type ReachedHost, type ObservedState, type ObservedUnit } from '../observe/state.ts'
 import { hostChange } from './host-change.ts'
 import { mayRestartTogether } from './start.ts'
 import { startFiles, type EtcdChange, type EtcdStep } from '../desired/state.ts'
@@ -21,7 +21,7 @@ export const configuration: EtcdStep = {
       const member = want.members.get(host)
       if (member === undefined) return []
       const wrong = differing(on, startFiles(member, on))
-      const mayWrite = restartTogether || on.process === undefined || runsAsWanted(on.process, member)
+      const mayWrite = restartTogether || on.process === undefined || runsAsDesired(on.process, member)
       // If the host booted before its data is restored, the member would start empty beside members with the data of the snapshot.
       const mustStayDisabled = want.restores !== undefined && !hasWholeMember(clusterOn(want.cluster, host), on)
       if (wrong.length > 0 && mayWrite)
@@ -42,7 +42,7 @@ function writeChange(
   seen: ObservedState,
   host: NodeName,
   on: ReachedHost,
-  wrong: FileWant[],
+  wrong: DesiredFile[],
   { service, mustStayDisabled }: { service: string; mustStayDisabled: boolean },
 ): EtcdChange {
   const change = putFiles(seen, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
@@ -73,6 +73,6 @@ function enableChange(host: NodeName, { unit }: ReachedHost, service: string): E
 }
 
 /** Predicts the observed state of a unit that is loaded and enabled. */
-function loadedAndEnabled(unit: UnitSeen): UnitSeen {
+function loadedAndEnabled(unit: ObservedUnit): ObservedUnit {
   return { ...unit, loaded: true, enabled: true, needsReload: false }
 }

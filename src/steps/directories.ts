@@ -2,7 +2,7 @@ import { layoutOf } from '../etcd/layout.ts'
 import { marksAsRoot } from '../etcd/service/unit.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'
-import { reachedHosts, withFiles, type FileSeen, type ReachedHost } from '../observe/state.ts'
+import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '../observe/state.ts'
 import type { EtcdStep, EtcdChange } from '../desired/state.ts'
 import { shellFile } from '../base/shell-file.ts'
 import { changeEach, hostChange } from './host-change.ts'
@@ -15,7 +15,7 @@ export const directories: EtcdStep = {
     ...changeEach(seen, (on, host) => {
       const wrong = directoriesOf(clusterOn(cluster, host), on).filter((want) => differs(on, want))
       if (wrong.length === 0) return undefined
-      const made = wrong.map((want): [string, FileSeen] => [
+      const made = wrong.map((want): [string, ObservedFile] => [
         want.path,
         { type: 'directory', size: 0, modifiedS: 0, ...want },
       ])
@@ -35,9 +35,9 @@ export const directories: EtcdStep = {
   ],
 }
 
-type DirectoryWant = Pick<FileSeen, 'mode' | 'owner' | 'group'> & { path: string }
+type DesiredDirectory = Pick<ObservedFile, 'mode' | 'owner' | 'group'> & { path: string }
 
-function directoriesOf(cluster: HostCluster, { systemd, found }: ReachedHost): DirectoryWant[] {
+function directoriesOf(cluster: HostCluster, { systemd, found }: ReachedHost): DesiredDirectory[] {
   const { paths, service } = cluster
   const at = layoutOf(cluster)
   const root = { owner: 'root', group: 'root' }
@@ -59,7 +59,7 @@ function directoriesOf(cluster: HostCluster, { systemd, found }: ReachedHost): D
   ]
 }
 
-function differs(on: ReachedHost, want: DirectoryWant): boolean {
+function differs(on: ReachedHost, want: DesiredDirectory): boolean {
   const seen = on.files.get(want.path)
   if (seen === undefined) return true
   // Leave the permissions of an existing directory such as /usr/local/bin to the host.

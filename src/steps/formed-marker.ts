@@ -1,8 +1,8 @@
 import { layoutOf } from '../etcd/layout.ts'
-import { differing, putFiles, textFile, withWanted, type FileWant } from '../desired/file.ts'
+import { differing, putFiles, textFile, withInstalled, type DesiredFile } from '../desired/file.ts'
 import { isUntouched } from '../observe/found/as-found.ts'
 import { isHealthy } from '../observe/members.ts'
-import { reached, reachedHosts, withHost, type FormedSeen, type ReachedHost } from '../observe/state.ts'
+import { reached, reachedHosts, withHost, type ObservedFormedMarker, type ReachedHost } from '../observe/state.ts'
 import type { DesiredMember, DesiredState, EtcdStep } from '../desired/state.ts'
 
 /**
@@ -35,8 +35,8 @@ export const rememberFormed: EtcdStep = {
 }
 
 export interface Memory {
-  formed: FormedSeen
-  files: FileWant[]
+  formed: ObservedFormedMarker
+  files: DesiredFile[]
 }
 
 /**
@@ -58,7 +58,7 @@ export function memoryOf(
 }
 
 export function remembering(now: ReachedHost, { formed, files }: Memory): Pick<ReachedHost, 'formed' | 'files'> {
-  return { formed, files: withWanted(now, files) }
+  return { formed, files: withInstalled(now, files) }
 }
 
 function clusterIdOf({ formation }: DesiredState, on: ReachedHost): string | undefined {

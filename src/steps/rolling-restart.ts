@@ -1,9 +1,9 @@
-import { diffOf, differing, withWanted, type FileWant } from '../desired/file.ts'
+import { diffOf, differing, withInstalled, type DesiredFile } from '../desired/file.ts'
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
 import { hasQuorum, isLeader, memberArguments, transfereeFor, turnOf } from '../observe/members.ts'
 import { namedAddresses, peersToReach, reachesPeers } from '../observe/network/peer-connections.ts'
-import { describeDifferences, runsAsWanted } from '../desired/compare-process.ts'
+import { describeDifferences, runsAsDesired } from '../desired/compare-process.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import { healthyAfterStart } from './start.ts'
 import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, type EtcdStep } from '../desired/state.ts'
@@ -12,7 +12,7 @@ import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, typ
 export const whereItDiffers: Pick<Restart, 'replaces' | 'reasonFor'> = {
   replaces: startFiles,
   reasonFor: (member, on) =>
-    on.process === undefined || runsAsWanted(on.process, member) ? undefined : describeDifferences(on.process, member),
+    on.process === undefined || runsAsDesired(on.process, member) ? undefined : describeDifferences(on.process, member),
 }
 
 /** Restarts such members one at a time: unhealthy members first, the leader last. */
@@ -32,7 +32,7 @@ export function restartAll(sinceMs: number): EtcdStep {
 
 export interface Restart {
   name: string
-  replaces(member: DesiredMember, on: ReachedHost): FileWant[]
+  replaces(member: DesiredMember, on: ReachedHost): DesiredFile[]
   reasonFor(member: DesiredMember, on: ReachedHost, want: DesiredState, seen: ObservedState): string | undefined
   /** Extends the change, so that the same command on the host does more. */
   alter?(change: EtcdChange, member: DesiredMember, want: DesiredState, seen: ObservedState): EtcdChange
@@ -64,7 +64,7 @@ function restartChange(
   seen: ObservedState,
   member: DesiredMember,
   on: ReachedHost,
-  { why, replaced }: { why: string; replaced: FileWant[] },
+  { why, replaced }: { why: string; replaced: DesiredFile[] },
 ): EtcdChange {
   const host = member.node.name
   const diff = diffOf(on, replaced)
@@ -92,7 +92,7 @@ function restartChange(
     predict: (before) =>
       withHost(before, host, (now) => ({
         ...healthyAfterStart(now, member),
-        files: withWanted(now, replaced),
+        files: withInstalled(now, replaced),
         clock: { ...now.clock, latestMs: Number.MAX_SAFE_INTEGER },
       })),
   }

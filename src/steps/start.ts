@@ -18,12 +18,12 @@ import {
 import { hasQuorum, isHealthy, memberArguments, voters } from '../observe/members.ts'
 import { namedAddresses, peersToReach } from '../observe/network/peer-connections.ts'
 import { memoryOf, remembering } from './formed-marker.ts'
-import { describeDifferences, runsAsWanted } from '../desired/compare-process.ts'
+import { describeDifferences, runsAsDesired } from '../desired/compare-process.ts'
 import {
   reached,
   reachedHosts,
   withHost,
-  type EtcdSeen,
+  type ObservedEtcd,
   type ReachedHost,
   type ObservedState,
 } from '../observe/state.ts'
@@ -40,7 +40,7 @@ export const start: EtcdStep = {
       if (member === undefined || isHealthy(on)) return []
       if (on.process === undefined) return insteadOfStart(want, member.node, seen) ?? startsOf(want, member, on, seen)
       // Waiting does not help if the member runs with other settings than desired: it needs a restart.
-      if (!runsAsWanted(on.process, member)) {
+      if (!runsAsDesired(on.process, member)) {
         const why = describeDifferences(on.process, member)
         // No leadership to transfer, no files to back up.
         const restart = { what: 'restart the member', why, seen, text: restartMember, before: ['', ''] }
@@ -179,7 +179,7 @@ function startChange(
 export function healthyAfterStart(
   now: ReachedHost,
   { environment }: Pick<DesiredMember, 'environment'>,
-): Pick<ReachedHost, 'unit' | 'process'> & { etcd: EtcdSeen } {
+): Pick<ReachedHost, 'unit' | 'process'> & { etcd: ObservedEtcd } {
   const known = now.etcd ?? { status: undefined, members: undefined, clusterId: toBeFormed }
   return {
     unit: { ...now.unit, loaded: true, active: 'active', sub: 'running' },

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path/posix'
 
 import { shellFile } from '../base/shell-file.ts'
-import { differing, putFiles, textFile, type FileWant } from '../desired/file.ts'
+import { differing, putFiles, textFile, type DesiredFile } from '../desired/file.ts'
 import { areInstalled } from '../desired/installed-binaries.ts'
 import type { EtcdChange, EtcdStep } from '../desired/state.ts'
 import { etcdutlWrapper } from '../etcd/service/etcdctl-wrapper.ts'
@@ -32,14 +32,14 @@ export const etcdctl: EtcdStep = {
     }),
 }
 
-function etcdutlFiles(cluster: Cluster, on: ReachedHost): FileWant[] {
+function etcdutlFiles(cluster: Cluster, on: ReachedHost): DesiredFile[] {
   if (!atLeast(cluster.version, '3.5.0')) return []
   if (areInstalled(cluster, on) && !on.files.has(layoutOf(cluster).etcdutl)) return []
   const rights = { mode: 0o755, owner: 'root', group: 'root' }
   return wrapperPlaces(cluster, on, 'etcdutl').map((path) => textFile(path, etcdutlWrapper(cluster), rights))
 }
 
-function install(seen: ObservedState, host: NodeName, files: FileWant[]): EtcdChange[] {
+function install(seen: ObservedState, host: NodeName, files: DesiredFile[]): EtcdChange[] {
   if (files.length === 0) return []
   const paths = files.map(({ path }) => path)
   const script = { text: installWrappers, args: [...new Set(paths.map((path) => dirname(path)))], files }

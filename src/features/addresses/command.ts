@@ -7,7 +7,7 @@ import type { Cluster } from '../../inventory/model.ts'
 import { endpoints, placeIn, sameEndpoints, type Move } from '../../inventory/move.ts'
 import { endpointsOn } from '../../observe/configured-endpoints.ts'
 import { areAllHealthy } from '../../observe/all-healthy.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
 import { hasQuorum } from '../../observe/members.ts'
 import { socketsProbe } from '../../observe/probe/host.ts'
@@ -20,7 +20,7 @@ import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
 import { editMoves, isTakenBack, refuseUnsayable, takeMovesBack, turnedRound } from './edit-inventory.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
-import { tellEndpoints } from '../../session/print-cluster.ts'
+import { reportEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded, reachedAt } from '../../session/operation/recorded-places.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
 import type { LocalCluster } from '../../session/load-cluster.ts'
@@ -58,7 +58,7 @@ export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
         // No member has moved yet, so only the inventory needs the old addresses again.
         undo: (record) => takeMovesBack(session, movesRecorded(record)),
       },
-      observe: () => seeHosts(session, [() => socketsProbe]),
+      observe: () => observeHosts(session, [() => socketsProbe]),
       // A CA rotation may be paused for months, and could not resume while members have lost their addresses.
       suspend: suspendIfPossible,
       decide: (found) => decide(session, options, found),
@@ -183,7 +183,7 @@ function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found
       }
     },
     report: async (edited) => {
-      tellEndpoints(emit, moving(withoutNewNodes(edited, seen, names).cluster, moves))
+      reportEndpoints(emit, moving(withoutNewNodes(edited, seen, names).cluster, moves))
       noteCopies(session, moves)
     },
   }

@@ -6,12 +6,12 @@ import type { ParsedProbe } from '../../observe/probe/parsed.ts'
 
 declare module '../../observe/state.ts' {
   interface ReachedHost {
-    recovery?: RecoverySeen | undefined
+    recovery?: ObservedRecovery | undefined
   }
 }
 
 /** Facts about a host that are read only while members that lost each other's addresses are reconnected. */
-export interface RecoverySeen {
+export interface ObservedRecovery {
   /** The tools that can redirect addresses on the host: `iptables`, `ip6tables`, `nft`, or `alias`, which uses systemd's socket proxy. */
   tools: string[]
   /** The tools that have redirects of ours. */
@@ -32,7 +32,7 @@ export function recoveryProbe(cluster: HostCluster): ParsedProbe {
   }
 }
 
-export function readRecovery(output: ProbeOutput): RecoverySeen {
+export function readRecovery(output: ProbeOutput): ObservedRecovery {
   const words = output.stdout.split('\n').map((line) => line.split(' '))
   const of = (name: string): string[] => words.filter(([word]) => word === name).map((line) => line.slice(1).join(' '))
   return {

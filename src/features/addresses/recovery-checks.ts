@@ -9,7 +9,7 @@ import { unreachableProblems } from '../../preflight/unreachable.ts'
 import { moving } from './stages.ts'
 import { hasRoom } from './back-up-data.ts'
 import { recoveryProbe } from './probe.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { refuseEarlyFor } from './preflight.ts'
 import type { Session } from '../../session/session.ts'
@@ -94,7 +94,7 @@ function has(seen: ObservedState, host: string, listen: string): boolean {
 /** Finds every reason why members that lost their quorum with their old addresses cannot be recovered. */
 export async function checkRecovery(session: Session, moves: readonly Move[]): Promise<Problem[]> {
   const cluster = moving(session.cluster, moves)
-  const seen = await seeHosts({ ...session, cluster }, [recoveryProbe])
+  const seen = await observeHosts({ ...session, cluster }, [recoveryProbe])
   const refused = recoveryProblems(cluster, moves, seen)
   if (refused.length > 0) return refused
   await refuseEarlyFor(session, moves, seen)

@@ -1,14 +1,14 @@
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { heldData } from '../../observe/found/held-data.ts'
-import type { HostSeen } from '../../observe/state.ts'
+import type { ObservedHost } from '../../observe/state.ts'
 import type { ClusterChange } from '../../session/cluster-change.ts'
 
 /** Converts members that another tool has set up, or returns them to it. */
 export const adopting = { may: 'change', correct: withoutReturned } as const satisfies ClusterChange
 
 /** The host without the etcd to which this run has just returned the member: it is no obstacle. */
-function withoutReturned(cluster: Cluster, name: NodeName, on: HostSeen): HostSeen {
+function withoutReturned(cluster: Cluster, name: NodeName, on: ObservedHost): ObservedHost {
   if (on.kind !== 'reached' || on.process !== undefined) return on
   const own = clusterOn(cluster, name)
   const others = on.others.filter((other) => heldData(own, other).length === 0)

@@ -1,9 +1,9 @@
 import { usageError, type ExitCode } from '../../base/errors.ts'
 import { toExitCode } from '../../session/print-error.ts'
 import type { ConvertOptions } from './conversion/convert.ts'
-import type { LookOptions } from './inspect.ts'
+import type { InspectOptions } from './inspect.ts'
 
-export interface AdoptOptions extends LookOptions, ConvertOptions {
+export interface AdoptOptions extends InspectOptions, ConvertOptions {
   convert?: true
   /** The names of nodes, separated by commas. */
   revert?: string

@@ -6,7 +6,7 @@ import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import type { Session } from '../../session/session.ts'
 import { importCertificates } from './conversion/import-certificates.ts'
-import { seeMembers } from '../../session/found/observe-members.ts'
+import { observeMembers } from '../../session/found/observe-members.ts'
 
 /** The members that are not converted yet. */
 export interface FoundMembers {
@@ -28,7 +28,7 @@ export async function duringAdoption(session: Session, confirm?: ConfirmFound): 
   const store = await session.state.openPkiToSign()
   const mayBeFound = store === undefined || cluster.tls.mode === 'off' || store.issued.some(({ adopted }) => adopted)
   if (!mayBeFound) return session
-  const { cluster: withFound, seen } = await seeMembers(session)
+  const { cluster: withFound, seen } = await observeMembers(session)
   const found = withFound.nodes.filter((node) => node.found !== undefined)
   if (found.length === 0) return session
   const now = { ...session, cluster: withFound }

@@ -21,7 +21,7 @@ import { adoptJson, reportLines } from './report.ts'
 import { surveyCluster, type Survey } from './survey/survey.ts'
 import { validInventory } from './inventory/valid-inventory.ts'
 
-export interface LookOptions extends Pick<
+export interface InspectOptions extends Pick<
   InitOptions,
   'cluster' | 'user' | 'key' | 'sudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
 > {
@@ -33,7 +33,7 @@ export interface LookOptions extends Pick<
 }
 
 /** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
-export function look(addresses: readonly string[], options: LookOptions): Promise<ExitCode> {
+export function look(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const file = resolve(options.output ?? 'inventory.ts')
     await checkPlace(file)
@@ -87,7 +87,7 @@ export function look(addresses: readonly string[], options: LookOptions): Promis
   })
 }
 
-function nextLines({ output }: LookOptions, obstacles: number): string[] {
+function nextLines({ output }: InspectOptions, obstacles: number): string[] {
   const named = output === undefined ? '' : ` -i ${output}`
   const convert = `etcd-deploy adopt --convert${named}`
   return [
@@ -97,7 +97,7 @@ function nextLines({ output }: LookOptions, obstacles: number): string[] {
 }
 
 /** The SSH settings from the flags that `init` has too. */
-async function sshOf(addresses: readonly string[], options: LookOptions, file: string): Promise<unknown> {
+async function sshOf(addresses: readonly string[], options: InspectOptions, file: string): Promise<unknown> {
   const { user, key, sudo } = options
   const [, login, host] = /^(.+)@(.+)$/m.exec(addresses.join('\n')) ?? []
   if (login !== undefined)

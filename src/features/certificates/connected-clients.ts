@@ -4,7 +4,7 @@ import type { HostReading, Probe } from '../../engine/playbook.ts'
 import { isLoopback } from '../../etcd/urls.ts'
 import { commandTimeout } from '../../inventory/timeouts.ts'
 import type { Cluster } from '../../inventory/model.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 
 /**
  * The addresses of all clients except members, each with the members that it is connected to. Undefined if no host could list its
@@ -13,7 +13,7 @@ import type { SeeContext } from '../../observe/hosts.ts'
 export async function connectedClients({
   cluster,
   ...context
-}: SeeContext): Promise<ReadonlyMap<string, string[]> | undefined> {
+}: ObserveContext): Promise<ReadonlyMap<string, string[]> | undefined> {
   const probes = (host: string): Probe[] => {
     const node = cluster.nodes.find(({ name }) => name === host)
     return node === undefined

@@ -24,14 +24,14 @@ interface ClientExport {
   seen?: ObservedState
 }
 
-const nothingSeen: ObservedState = { hosts: new Map() }
+const nothingObserved: ObservedState = { hosts: new Map() }
 
 /** At a pause: writes the files for the clients and prints which clients may need them. After that, `--continue` may pass the pause. */
 export async function exportForClients(
   session: Session,
   store: PkiStore,
   { stage, message }: NonNullable<Outcome<unknown>['pausedAt']>,
-  { intent, next, back = [], seen = nothingSeen }: ClientExport,
+  { intent, next, back = [], seen = nothingObserved }: ClientExport,
 ): Promise<void> {
   const { cluster, emit } = session
   const { folder, leaves } = await writeForClients(session, store, seen)

@@ -10,7 +10,7 @@ import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
 import { memberLeafName } from '../../desired/certificate-names.ts'
 import { askVersion } from './ask-version.ts'
 import { shakeHands } from '../../observe/network/tls-handshake.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 
 export interface PeerProof {
   /** The number of successful handshakes. Each pair of members is tested in both directions. */
@@ -25,7 +25,7 @@ export interface PeerProof {
  * the certificates with which they were opened.
  */
 export async function provePeers(
-  { cluster, connections, signal }: Omit<SeeContext, 'emit'>,
+  { cluster, connections, signal }: Omit<ObserveContext, 'emit'>,
   store: PkiStore,
 ): Promise<PeerProof> {
   const proof: PeerProof = { proved: 0, failed: [], notSeen: [] }

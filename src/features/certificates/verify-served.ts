@@ -1,8 +1,8 @@
 import type { PkiStore } from '../../pki/store.ts'
 import { adminName } from '../../desired/certificate-requests.ts'
 import { memberLeafName } from '../../desired/certificate-names.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
-import { seeWires } from '../../observe/network/tls-endpoints.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
+import { observeWires } from '../../observe/network/tls-endpoints.ts'
 
 type Use = 'server' | 'peer'
 
@@ -13,11 +13,15 @@ export interface ServedProof {
 }
 
 /** Compares the certificates that members serve in TLS handshakes with the newest ones in `pki/`. */
-export async function proveServed(context: Omit<SeeContext, 'emit'>, store: PkiStore): Promise<ServedProof> {
+export async function proveServed(context: Omit<ObserveContext, 'emit'>, store: PkiStore): Promise<ServedProof> {
   const { cluster } = context
   const connections = new Map([...context.connections].filter(([, { kind }]) => kind === 'connected'))
   const proof: ServedProof = { stale: [], notSeen: [] }
-  for (const [host, wire] of await seeWires({ ...context, connections }, store.leaf(adminName, 'client'), 'metrics'))
+  for (const [host, wire] of await observeWires(
+    { ...context, connections },
+    store.leaf(adminName, 'client'),
+    'metrics',
+  ))
     for (const use of ['server', 'peer'] as const) {
       const seen = wire[use]
       const wanted = store.leaf(memberLeafName(cluster, host), use)?.serial

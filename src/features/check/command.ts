@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { task } from '../../engine/task.ts'
 import { combineErrors, exitCode, type ExitCode } from '../../base/errors.ts'
 import { readHardware } from '../../observe/disk/hardware.ts'
-import { seeMembers } from '../../session/found/observe-members.ts'
+import { observeMembers } from '../../session/found/observe-members.ts'
 import { unreachableHosts } from '../../session/hosts-provider.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
@@ -36,7 +36,7 @@ export function check(options: CheckOptions): Promise<ExitCode> {
 }
 
 async function measure(connected: Session, { load: size }: CheckOptions): Promise<Measured> {
-  const { cluster, seen: first } = await seeMembers(connected)
+  const { cluster, seen: first } = await observeMembers(connected)
   const session = { ...connected, cluster }
   const { emit, signal } = session
   const missing = unreachableHosts(cluster, first).map(({ error }) => error)

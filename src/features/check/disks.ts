@@ -7,7 +7,7 @@ import { layoutOf } from '../../etcd/layout.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { between, countOf, slowOperations } from '../../observe/disk/latency.ts'
-import { seeWires, type MetricsSeen } from '../../observe/network/tls-endpoints.ts'
+import { observeWires, type ObservedMetrics } from '../../observe/network/tls-endpoints.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import { missingPrograms } from '../../session/missing-programs.ts'
 import type { Session } from '../../session/session.ts'
@@ -30,7 +30,7 @@ export async function measureDisks<T>(
 ): Promise<[Map<NodeName, DiskMeasured>, T]> {
   const pki = await session.state.openPki().catch(() => undefined)
   const connections = new Map([...session.connections].filter(([name]) => reached(seen, name)?.process !== undefined))
-  const read = () => seeWires({ ...session, connections }, pki?.leaf(adminName, 'client'))
+  const read = () => observeWires({ ...session, connections }, pki?.leaf(adminName, 'client'))
   const first = await read()
   const hasFigures = (name: NodeName): boolean => {
     const metrics = first.get(name)?.metrics
@@ -50,7 +50,7 @@ export async function measureDisks<T>(
 }
 
 /** The histograms count from the start of the member, so only their difference shows the present state. */
-export function memberDisk(first: MetricsSeen | undefined, second: MetricsSeen): DiskMeasured {
+export function memberDisk(first: ObservedMetrics | undefined, second: ObservedMetrics): DiskMeasured {
   if (second.kind === 'not-seen') return { why: second.why, next: ['find the cause: etcd-deploy status'] }
   const { disk, startedAtMs } = second.metrics
   const before = first?.kind === 'read' && first.metrics.startedAtMs === startedAtMs ? first.metrics.disk : undefined

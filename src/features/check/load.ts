@@ -9,7 +9,7 @@ import { sudoEtcdctl } from '../../etcd/service/sudo-etcdctl.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { isHealthy, isLeader, memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { notConfirmed } from '../../session/confirm.ts'
@@ -39,7 +39,7 @@ export async function withLoad<T>(
   const question = `Write ${rate} to ${cluster.name} for a minute (${bytesText(growthBytes(size))}), then compact? Clients get slower, the history of all keys is deleted, and slow watchers must read everything again.`
   if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
   return withLocks(session, async (locked) => {
-    const now = await seeHosts(locked)
+    const now = await observeHosts(locked)
     refuseAt(now)
     // The clients need processor time, which the leader has least.
     const [leader] = reachedHosts(now).find(([, on]) => isLeader(on)) ?? []

@@ -17,7 +17,7 @@ export async function planWaves<W, S, T>(
   refuse(session, provider.check(seen))
   const want = await provider.prepare(seen, { purpose: 'plan' })
   if (want === undefined) throw new Error('nothing was prepared')
-  refuse(session, provider.checkWanted(want, seen))
+  refuse(session, provider.checkDesired(want, seen))
   const waves = stages.flatMap((stage) => allWaves({ ...stage, steps: narrow(stage.steps, session.on) }, want, seen))
   return { seen, waves }
 }

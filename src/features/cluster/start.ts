@@ -4,14 +4,14 @@ import { activeAlarms } from '../../observe/active-alarms.ts'
 import { hasQuorum, isHealthy } from '../../observe/members.ts'
 import { missingUnits } from '../../preflight/missing-unit.ts'
 import { checkStartQuorum } from '../../preflight/quorum/start.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { quotaNow, wouldRaiseAlarm } from '../../observe/stored-database.ts'
 import { isAtQuota } from '../../etcd/quota.ts'
 import { recordedOperation, checkUnfinished } from '../../preflight/unfinished.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
 import type { ChangeOptions } from '../../session/options.ts'
-import { tellAlarms } from '../../session/print-cluster.ts'
+import { warnOfAlarms } from '../../session/print-cluster.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { reachedAmid } from '../../session/operation/record.ts'
@@ -22,7 +22,7 @@ import type { Cluster, NodeName } from '../../inventory/model.ts'
 export function start(options: ChangeOptions): Promise<ExitCode> {
   const work = async (session: Session): Promise<ExitCode> => {
     const { cluster, emit, connections } = session
-    const seen = await seeHosts(session)
+    const seen = await observeHosts(session)
     const unfinished = await recordedOperation(session.state, seen)
     const known = unfinished && (await knownOperation(unfinished))
     const own = unfinished?.args['node']
@@ -51,7 +51,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
       })
     failIfFull(cluster, seen, after)
     if (hasQuorum(cluster, seen)) failOnNewAlarm(seen, after)
-    tellAlarms(session, after)
+    warnOfAlarms(session, after)
     if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
     refuse(session, notStartable)
     if (absent.length === 0) return exitCode.done

@@ -1,12 +1,12 @@
 import { exitCode, type ExitCode } from '../../base/errors.ts'
 import { isClientRevoked } from '../../desired/revoked-clients.ts'
-import { tellV2Keys } from '../../observe/v2-keys.ts'
+import { warnOfV2Keys } from '../../observe/v2-keys.ts'
 import { leafPath } from '../../pki/files.ts'
 import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
 import { namedInventory, type ChangeOptions } from '../../session/options.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession } from '../../session/session.ts'
-import { tellAlarms, tellEndpoints } from '../../session/print-cluster.ts'
+import { warnOfAlarms, reportEndpoints } from '../../session/print-cluster.ts'
 import type { Session } from '../../session/session.ts'
 import { afterRun } from '../../session/after-run.ts'
 
@@ -16,15 +16,15 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     const gone = await forgetStopped(session)
     const { seen } = await runStages(session, playbook.stages, options)
     const { cluster, emit } = session
-    tellEndpoints(emit, cluster)
+    reportEndpoints(emit, cluster)
     const command = `etcd-deploy endpoints --for etcdctl${namedInventory(options)}`
     for (const message of await clientCertificates(session)) emit({ type: 'note', message })
     emit({
       type: 'note',
       message: `to print the settings for etcdctl, kube-apiserver, kubeadm or k3s, run: ${command}`,
     })
-    tellAlarms(session, seen)
-    tellV2Keys(session, seen)
+    warnOfAlarms(session, seen)
+    warnOfV2Keys(session, seen)
     await afterRun(session, options, 'failures')
     reportGone(session, gone)
     return exitCode.done

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { refusal, type Problem } from '../../engine/problem.ts'
 import { usageError, type ExitCode } from '../../base/errors.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
@@ -35,7 +35,7 @@ export function execRolling(words: readonly string[], options: RollingOptions): 
     return runOperation(session, options, {
       name,
       suspend: suspendIfPossible,
-      observe: () => seeHosts(session, [etcdCountProbe]),
+      observe: () => observeHosts(session, [etcdCountProbe]),
       decide: (found) => Promise.resolve(decide(session, { options, reconnect }, hasWork ? job : undefined, found)),
     })
   })

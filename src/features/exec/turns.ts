@@ -36,7 +36,7 @@ export async function takeTurns(run: Rolling): Promise<void> {
   const { session } = hosts
   const job = recordedJob(intent.operation)
   const check = async () => {
-    const seen = await seeSettled(run)
+    const seen = await observeSettled(run)
     const want = await refuseUnfit(run, seen)
     const [name] = hostsLeft(job, seen)
     if (name !== undefined) await confirmQuorumImpact(session, options, { names: [name], why: 'exec --rolling' }, seen)
@@ -115,7 +115,7 @@ async function end({ hosts, intent }: Rolling, seen: ObservedState): Promise<voi
   await hosts.apply(reachedHosts(seen).map(([name]) => removeMark(hosts.session.cluster, name)))
 }
 
-/** `seeHosts` would give up too early on a host that is busy with its boot. */
+/** `observeHosts` would give up too early on a host that is busy with its boot. */
 async function see({ hosts: { session }, intent }: Rolling): Promise<ObservedState> {
   const provider = await openProvider(session, { may: 'restart' })
   const probes = (host: string) => [
@@ -126,7 +126,7 @@ async function see({ hosts: { session }, intent }: Rolling): Promise<ObservedSta
 }
 
 /** Members that run get some time to become healthy, as after an election. */
-async function seeSettled(run: Rolling): Promise<ObservedState> {
+async function observeSettled(run: Rolling): Promise<ObservedState> {
   const { cluster, signal } = run.hosts.session
   const untilMs = Date.now() + 20_000
   for (;;) {
@@ -148,7 +148,7 @@ async function refuseUnfit({ hosts: { session }, intent }: Rolling, seen: Observ
   refuse(session, provider.check(seen))
   const want = await provider.prepare(seen, { purpose: 'apply' })
   if (want === undefined) throw new Error('nothing was prepared')
-  refuse(session, [...provider.checkWanted(want, seen), ...checkAllHealthy(session.cluster, seen)])
+  refuse(session, [...provider.checkDesired(want, seen), ...checkAllHealthy(session.cluster, seen)])
   return want
 }
 

@@ -5,7 +5,7 @@ import { observeAfterElection } from '../../observe/after-election.ts'
 import { nodeNamed } from '../../session/inventory/find-node.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory, type ChangeOptions } from '../../session/options.ts'
-import { tellEndpoints } from '../../session/print-cluster.ts'
+import { reportEndpoints } from '../../session/print-cluster.ts'
 import {
   runOperation,
   type Found,
@@ -45,7 +45,7 @@ export function memberAdd(names: readonly string[], options: OperationOptions): 
     for (const name of names) nodeNamed(cluster, name, { next })
     for (const index of names.keys())
       await runOperation(session, options, operationOf(session, options, names.slice(index)))
-    tellEndpoints(emit, cluster)
+    reportEndpoints(emit, cluster)
     return exitCode.done
   })
 }

@@ -1,5 +1,5 @@
 import { exitCode, DeployError, type ExitCode } from '../../base/errors.ts'
-import { seeMembers } from '../../session/found/observe-members.ts'
+import { observeMembers } from '../../session/found/observe-members.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { colorsOf } from '../../ui/colors.ts'
 import { table } from '../../ui/table.ts'
@@ -14,7 +14,7 @@ import type { ObservedState } from '../../observe/state.ts'
 /** Prints etcd's members beside the nodes of the inventory. Returns exit code 4 if they differ. */
 export function memberList(options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'member list', stdout: 'answer' }, options, async (session) => {
-    const { cluster, seen } = await seeMembers(session)
+    const { cluster, seen } = await observeMembers(session)
     const rows = memberRows(cluster, seen)
     const output: MembersJson = { v: 1, type: 'members', members: rows }
     if (options.json === true) session.answer(`${JSON.stringify(output)}\n`)

@@ -1,6 +1,6 @@
 import { refuse } from '../../engine/refuse.ts'
 import type { Cluster, NodeName, SshTarget } from '../../inventory/model.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { reached } from '../../observe/state.ts'
 import { isSamePlace, type EndedMember } from '../../pki/state.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
@@ -43,7 +43,7 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   const node = { ...member, name: hostName(cluster, member) }
   const connections = new Map([...whole.connections].filter(([name]) => name === node.name))
   const session = { ...whole, connections, cluster: { ...cluster, nodes: [node] } }
-  const seen = await seeHosts(session)
+  const seen = await observeHosts(session)
   const on = reached(seen, node.name)
   // The host is in the inventory again, and may have joined the present cluster.
   if (cluster.nodes.some((each) => isSamePlace(each, member)) && on?.formed?.clusterId !== clusterId) return false

@@ -16,7 +16,7 @@ import { beginOperation, reachedAmid } from '../../session/operation/record.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
 import { namedInventory } from '../../session/options.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
-import { tellEndpoints } from '../../session/print-cluster.ts'
+import { reportEndpoints } from '../../session/print-cluster.ts'
 import {
   runOperation,
   type EditedInventory,
@@ -132,7 +132,7 @@ async function planOf(
     report: async ({ cluster, emit }, { seen: now }) => {
       if (reached(now, target.name) !== undefined) await removePendingCleanup(session, target.name)
       reportCleanup({ cluster, emit }, target, now, finish)
-      tellEndpoints(emit, cluster)
+      reportEndpoints(emit, cluster)
     },
   }
 }

@@ -18,7 +18,7 @@ import { nodeNamed } from '../../session/inventory/find-node.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
-import { tellEndpoints } from '../../session/print-cluster.ts'
+import { reportEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded } from '../../session/operation/recorded-places.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
 import type { LocalCluster } from '../../session/load-cluster.ts'
@@ -98,7 +98,7 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
       replaceAndDisarm(edited, options, await replacementStages(record), { name, seen, about }),
     report: async (edited) => {
       warnOfOldHost(edited, moves, seen)
-      tellEndpoints(emit, edited.cluster)
+      reportEndpoints(emit, edited.cluster)
     },
   }
 }

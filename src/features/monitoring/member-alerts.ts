@@ -20,7 +20,7 @@ export function memberAlerts(cluster: Cluster): Alert[] {
   ]
 }
 
-const seeStatus = 'Find the cause: etcd-deploy status'
+const findTheCause = 'Find the cause: etcd-deploy status'
 const measure = 'Measure disks and network: etcd-deploy check'
 
 function quorumAlerts(cluster: Cluster): Alert[] {
@@ -30,19 +30,19 @@ function quorumAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdMembersDown',
       summary: '{{ $value }} of the members cannot be reached by Prometheus or by their peers',
-      next: seeStatus,
+      next: findTheCause,
       warning: [`${overall('count', `${of('up')} == 0`)} or ${overall('count', unreached)}`, '20m'],
     },
     {
       name: 'etcdInsufficientMembers',
       summary: 'too few members answer for a quorum: {{ $value }}',
-      next: `${seeStatus}. If their data is lost: etcd-deploy recover`,
+      next: `${findTheCause}. If their data is lost: etcd-deploy recover`,
       critical: [`${overall('sum', of('up'))} <= ${overall('count', of('up'))} / 2`, '3m'],
     },
     {
       name: 'etcdNoLeader',
       summary: `${member} knows no leader and takes no writes`,
-      next: seeStatus,
+      next: findTheCause,
       critical: [`${of('etcd_server_has_leader')} == 0`, '1m'],
     },
     {
@@ -71,7 +71,7 @@ function linkAlert(cluster: Cluster): Alert {
   return {
     name: 'etcdPeerLinkDown',
     summary: `${member} cannot connect to {{ $labels.peer }}, although both run`,
-    next: `A firewall or a certificate may block only this direction. ${seeStatus}`,
+    next: `A firewall or a certificate may block only this direction. ${findTheCause}`,
     warning: [ofRunningPeer(failing), '5m'],
     critical: [ofRunningPeer(`${failing} unless on (instance, To) ${active}`), '5m'],
   }
@@ -89,7 +89,7 @@ function requestAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdHighNumberOfFailedGRPCRequests',
       summary: `${share} of the {{ $labels.grpc_method }} requests fail on ${member}`,
-      next: seeStatus,
+      next: findTheCause,
       warning: [`${failed} > 0.01`, '10m'],
       critical: [`${failed} > 0.05`, '5m'],
     },
@@ -105,7 +105,7 @@ function requestAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdHighNumberOfFailedProposals',
       summary: `{{ $value | printf "%.0f" }} writes a second through ${member} are not committed`,
-      next: seeStatus,
+      next: findTheCause,
       warning: [`rate(${of('etcd_server_proposals_failed_total')}[15m]) > 5`, '15m'],
     },
   ]

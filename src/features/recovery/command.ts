@@ -1,5 +1,5 @@
 import type { ExitCode } from '../../base/errors.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { runOperation, type OperationOptions } from '../../session/operation/run.ts'
 import { keepingOldCluster, remainderOf } from '../backups/api.ts'
 import { withSession } from '../../session/session.ts'
@@ -23,7 +23,7 @@ export function recover(options: RecoverOptions): Promise<ExitCode> {
     runOperation(session, options, {
       name,
       cancellation: keepingOldCluster(session),
-      observe: () => seeHosts(session),
+      observe: () => observeHosts(session),
       suspend: remainderOf,
       decide: (found) => planRecovery(session, options, found),
     }),

@@ -3,7 +3,7 @@ import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { refusedError, type DeployError } from '../../base/errors.ts'
 import type { ObservedState } from '../../observe/state.ts'
-import { tellV2Keys, v2KeysOf, v2Sentence } from '../../observe/v2-keys.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../observe/v2-keys.ts'
 import { checkDeletedData } from '../../preflight/data/deleted.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
@@ -92,7 +92,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
       for (const source of sources) emit({ type: 'note', message: `found ${sourceText(source)}` })
       refuse(session, await checkRestore(session, await expectedData(session, seen, sources, from)))
       warnOfReplaced(session, record)
-      tellV2Keys(session, seen)
+      warnOfV2Keys(session, seen)
       await confirmGone(now, named, finish)
       if (earlier === undefined) await confirmRecovery(now, from)
       await updateOlderPki(now)

@@ -4,7 +4,7 @@ import { scriptFailure } from '../../engine/script-failure.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { hasWholeMember } from '../../observe/member-data.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { unreachableHosts } from '../../session/hosts-provider.ts'
@@ -34,7 +34,7 @@ export async function settleSurvivors(session: Session, before: ObservedState): 
   })
   throwAll((await applyWave(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
   // The members that were started may have found a leader, and the network may have healed during the questions.
-  const seen = await seeHosts(session)
+  const seen = await observeHosts(session)
   refuse(session, [...unreachableHosts(cluster, seen), ...checkNoLeader(cluster, seen)])
   for (const name of survivors)
     if (reached(seen, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)

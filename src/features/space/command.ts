@@ -1,10 +1,10 @@
 import { adminName } from '../../desired/certificate-requests.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { exitCode, type ExitCode } from '../../base/errors.ts'
-import { seeCompactor } from '../../observe/compactor.ts'
-import { seeWires } from '../../observe/network/tls-endpoints.ts'
+import { observeCompactor } from '../../observe/compactor.ts'
+import { observeWires } from '../../observe/network/tls-endpoints.ts'
 import { reachedHosts } from '../../observe/state.ts'
-import { seeMembers } from '../../session/found/observe-members.ts'
+import { observeMembers } from '../../session/found/observe-members.ts'
 import { readBackups } from '../backups/api.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
@@ -31,10 +31,10 @@ export async function space(options: SpaceOptions): Promise<ExitCode> {
 }
 
 async function readSpace(session: Session, { keys }: SpaceOptions): Promise<SpaceJson> {
-  const { cluster, seen } = await seeMembers(session)
+  const { cluster, seen } = await observeMembers(session)
   const [databases, compactedBy, allBackups = []] = await Promise.all([
     withPartInUse(session, databasesOf(seen)),
-    seeCompactor({ ...session, cluster }, seen),
+    observeCompactor({ ...session, cluster }, seen),
     cluster.backup && readBackups(session),
   ])
   refuse(session, leftOutProblems(cluster, databases))
@@ -67,7 +67,7 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
 async function withPartInUse(session: Session, databases: Database[]): Promise<Database[]> {
   if (databases.every(({ inUseBytes }) => inUseBytes !== undefined)) return databases
   const pki = await session.state.openPki().catch(() => undefined)
-  const wires = await seeWires(session, pki?.leaf(adminName, 'client'))
+  const wires = await observeWires(session, pki?.leaf(adminName, 'client'))
   return databases.map((database) => {
     const answer = wires.get(database.name)?.metrics
     return answer?.kind === 'read' ? { ...database, inUseBytes: answer.metrics.dbSizeInUseBytes } : database

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { putFiles, textFile, type FileWant } from '../../desired/file.ts'
+import { putFiles, textFile, type DesiredFile } from '../../desired/file.ts'
 import type { DesiredMember, EtcdStep } from '../../desired/state.ts'
 import { envValues } from '../../etcd/settings/env-file.ts'
 import { quotaOf } from '../../etcd/quota.ts'
@@ -33,12 +33,12 @@ function isTooLow(cluster: Cluster, { environment }: DesiredMember, on: ReachedH
 }
 
 /** Prefers the file that `up` would write, if nothing else differs. */
-function envWithQuota({ envOnceFormed: wanted, environment }: DesiredMember, on: ReachedHost): FileWant {
+function envWithQuota({ envOnceFormed: wanted, environment }: DesiredMember, on: ReachedHost): DesiredFile {
   const { path, mode, owner, group, content } = wanted
   const others = (on.files.get(path)?.text ?? '').replaceAll(new RegExp(`^${variable}=.*\n`, 'gm'), '')
   const text = environment[variable] === undefined ? others : `${others}${variable}=${environment[variable]}\n`
-  const wantedText = content.kind === 'bytes' ? Buffer.from(content.bytes).toString() : ''
-  return isDeepStrictEqual(envValues(text), envValues(wantedText))
+  const desiredText = content.kind === 'bytes' ? Buffer.from(content.bytes).toString() : ''
+  return isDeepStrictEqual(envValues(text), envValues(desiredText))
     ? wanted
     : textFile(path, text, { mode, owner, group })
 }

@@ -2,7 +2,7 @@ import type { Emit } from '../../engine/events.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
 import { nearlyFull } from '../../etcd/quota.ts'
-import { retentionAdvice, seeCompactor, type Compactor } from '../../observe/compactor.ts'
+import { retentionAdvice, observeCompactor, type Compactor } from '../../observe/compactor.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { isStopped, wouldRaiseAlarm } from '../../observe/stored-database.ts'
 import { checkUnfinished, recordedOperation } from '../../preflight/unfinished.ts'
@@ -19,14 +19,14 @@ import { defragPays, healthyDatabases, isFull, isOutOfSpace, isTight, type Datab
 import { stillFragmented } from './defrag-plan.ts'
 import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
 import { onRunning, onStopped, type Reclaiming } from './run.ts'
-import { seeSettled } from './settle.ts'
+import { observeSettled } from './settle.ts'
 import { awaitStarting, compact, defragment, defragsIn, disarm, shrinkStopped, type Finished } from './steps.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 
 /** Compacts, defragments and clears the alarm NOSPACE. It needs no operation record, as the members show what is left to do. */
 export function reclaim(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'space --reclaim' }, options, async (whole) => {
-    const before = await seeSettled(whole)
+    const before = await observeSettled(whole)
     const finished: Finished[number][] = []
     const emit: Emit = (event) => {
       if (event.type === 'change-end' && event.outcome === 'done') finished.push(event)
@@ -36,7 +36,7 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     const { cluster } = session
     const run = { session, options, before, change: await besideOperation(session, before) }
     refuse(session, [...checkNotCorrupt(before), ...checkHasQuorum(cluster, before)])
-    const compactor = await seeCompactor(session, before)
+    const compactor = await observeCompactor(session, before)
     // A full cluster is always compacted: kube-apiserver must write a key first, and etcd would wait until its retention has passed.
     const compacts = isOutOfSpace(before) || (compactor !== 'etcd' && compactor !== 'kube-apiserver')
     await checkBeforeCompaction(run, compacts)

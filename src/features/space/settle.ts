@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import type { EtcdChange } from '../../desired/state.ts'
 import { apply } from '../../engine/apply.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { isHealthy } from '../../observe/members.ts'
 import { ownProbe } from '../../observe/probe/answers.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
@@ -15,9 +15,9 @@ import { busyProbe, waitsForBusy } from './busy.ts'
  * Reads the hosts once they are idle, and gives running members some time to become healthy. A defragmentation outlives an interrupted
  * run, and until its end the checks would take the member for a broken one.
  */
-export async function seeSettled(session: Session): Promise<ObservedState> {
+export async function observeSettled(session: Session): Promise<ObservedState> {
   for (let readingsLeft = 8; ; readingsLeft--) {
-    const seen = await seeHosts(session, [(cluster) => ownProbe(busyProbe(cluster))])
+    const seen = await observeHosts(session, [(cluster) => ownProbe(busyProbe(cluster))])
     const waits = waitsForBusy(session.cluster, seen)
     const isSettled = waits.length === 0 && reachedHosts(seen).every(([, on]) => isHealthy(on) || !runs(on))
     if (isSettled || readingsLeft === 0) return seen

@@ -1,4 +1,4 @@
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import type { StatusReading } from './reading.ts'
 
@@ -8,7 +8,7 @@ export interface StatusOptions extends CommonOptions {
 
 /** With `--deep`, adds the comparison of the members' data to a reading. */
 export async function deepened(
-  context: SeeContext,
+  context: ObserveContext,
   { deep }: StatusOptions,
   reading: StatusReading,
 ): Promise<StatusReading> {

@@ -7,7 +7,7 @@ import type { EtcdProvider } from '../../session/etcd-provider.ts'
 import type { KnownOperation } from '../../session/operation/recorded.ts'
 
 /** The changes that `up` would make on the reachable hosts. */
-export type DriftSeen =
+export type ObservedDrift =
   | { kind: 'seen'; changes: DriftChange[]; refused: DeployError[] }
   | { kind: 'not-seen'; why: string }
 
@@ -22,10 +22,10 @@ interface DriftContext {
   target?: StageTarget | undefined
 }
 
-export async function seeDrift(
+export async function observeDrift(
   { provider, stages, hasPki, target }: DriftContext,
   seen: ObservedState,
-): Promise<DriftSeen> {
+): Promise<ObservedDrift> {
   if (reachedHosts(seen).length === 0) return { kind: 'not-seen', why: 'no host could be read' }
   let want: DesiredState | undefined
   try {
@@ -37,7 +37,7 @@ export async function seeDrift(
     return { kind: 'seen', changes: [], refused: problems }
   }
   if (want === undefined) return { kind: 'not-seen', why: 'the desired state could not be computed' }
-  const found = [...provider.check(seen), ...provider.checkWanted(want, seen)]
+  const found = [...provider.check(seen), ...provider.checkDesired(want, seen)]
   const refused = found
     .filter(({ warning, error }) => warning === undefined && isReached(seen, error))
     .map(({ error }) => error)

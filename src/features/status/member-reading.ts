@@ -6,7 +6,7 @@ import type { Cluster, Node } from '../../inventory/model.ts'
 import { targetProblems } from '../../observe/identity.ts'
 import type { MemberMatch } from '../../observe/match-members.ts'
 import { hasQuorum, matchedMembers, memberHost, memberOfNode, nameOf } from '../../observe/members.ts'
-import type { HostSeen, ReachedHost, ObservedState } from '../../observe/state.ts'
+import type { ObservedHost, ReachedHost, ObservedState } from '../../observe/state.ts'
 import type { StatusReading } from './reading.ts'
 
 export interface MemberReading {
@@ -74,7 +74,7 @@ function memberReading(
   { cluster, seen, wire, asked, journals, recordedVoters }: StatusReading,
   member: Pick<MemberReading, 'name' | 'node' | 'entry' | 'listKnown'>,
 ): MemberReading {
-  const found = member.node === undefined ? undefined : hostSeen(cluster, member.node, seen)
+  const found = member.node === undefined ? undefined : observedHost(cluster, member.node, seen)
   const host = found?.kind === 'reached' ? found : undefined
   const answer = member.entry?.clientUrls.map((url) => asked?.others.get(url)).find((each) => each !== undefined)
   const status = host?.etcd?.status ?? answer?.status
@@ -101,7 +101,7 @@ function memberReading(
 }
 
 /** Ignores the answer of a host if it comes from another member, which would otherwise count twice. */
-function hostSeen(cluster: Cluster, { name }: Node, seen: ObservedState): HostSeen | undefined {
+function observedHost(cluster: Cluster, { name }: Node, seen: ObservedState): ObservedHost | undefined {
   const [problem] = targetProblems(cluster, seen, new Set([name]))
   return problem === undefined ? seen.hosts.get(name) : { kind: 'unreachable', error: problem.error }
 }

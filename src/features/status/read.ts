@@ -5,20 +5,20 @@ import { starterText } from '../../etcd/found-member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { clientUrls } from '../../etcd/urls.ts'
 import type { EndedMember } from '../../pki/state.ts'
-import { askCluster, memberToAsk, type AskedSeen } from '../../observe/ask-cluster.ts'
-import { seeDrift, standingOf, type DriftSeen, type OperationProgress } from './drift.ts'
+import { askCluster, memberToAsk, type ClusterAnswers } from '../../observe/ask-cluster.ts'
+import { observeDrift, standingOf, type ObservedDrift, type OperationProgress } from './drift.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import { EndedMemberWarning, endedMembersOf, endedWarning, returnedNodes } from '../../preflight/ended-members.ts'
 import { adminName } from '../../desired/certificate-requests.ts'
 import { checkRevoked } from '../../preflight/certificate-validity.ts'
 import { lostQuorumProblems } from '../../preflight/lost-host.ts'
 import { memberRemarks } from '../../preflight/remarks.ts'
-import { seeHosts, type SeeContext } from '../../observe/hosts.ts'
+import { observeHosts, type ObserveContext } from '../../observe/hosts.ts'
 import { hasEndedElsewhere, unfinishedOperation } from '../../preflight/unfinished.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { seeMembers } from '../../session/found/observe-members.ts'
+import { observeMembers } from '../../session/found/observe-members.ts'
 import { EtcdProvider } from '../../session/etcd-provider.ts'
-import { seeWires } from '../../observe/network/tls-endpoints.ts'
+import { observeWires } from '../../observe/network/tls-endpoints.ts'
 import { readRejectedSources } from '../../observe/network/rejected-sources.ts'
 import { readSlowDisks } from './slow-disks.ts'
 import { historyWarnings } from './history.ts'
@@ -28,7 +28,7 @@ import { liveRun } from '../../session/live-run.ts'
 import type { StatusReading } from './reading.ts'
 import type { KnownOperation } from '../../session/operation/recorded.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
-import { seeEnded } from '../../session/forget-ended.ts'
+import { observeEnded } from '../../session/forget-ended.ts'
 import type { RevealSecret, NodeName } from '../../inventory/model.ts'
 import { isHealthy } from '../../observe/members.ts'
 import type { StoredState } from '../../state/state.ts'
@@ -40,7 +40,7 @@ import { isTooLateToAbort } from './operation.ts'
  * `reveal`, it also connects to the hosts of members of removed clusters, which may no longer be in the inventory.
  */
 export async function readStatus(
-  session: SeeContext & { state: StoredState; reveal?: RevealSecret },
+  session: ObserveContext & { state: StoredState; reveal?: RevealSecret },
   readMachines: () => Promise<SectionReadings>,
 ): Promise<StatusReading> {
   const { emit, signal, reveal } = session
@@ -48,8 +48,8 @@ export async function readStatus(
   const pki = await session.state.openPki().catch(() => undefined)
   const ended = endedMembersOf(session.cluster, pki)
   const [{ cluster, seen: first }, wire, operation, ofMachines] = await Promise.all([
-    seeMembers(session),
-    seeWires(session, pki?.leaf(adminName, 'client')),
+    observeMembers(session),
+    observeWires(session, pki?.leaf(adminName, 'client')),
     session.state.record.read(),
     readMachines(),
   ])
@@ -67,7 +67,7 @@ export async function readStatus(
   const known = unfinished === undefined ? undefined : await knownOperation(unfinished)
   // The stage of an operation may depend on data that only its own probes read.
   const probes = known?.running.probes
-  const seen = probes === undefined ? first : await seeHosts(context, probes)
+  const seen = probes === undefined ? first : await observeHosts(context, probes)
   const options = { cluster, emit, signal, may: 'form' as const, recorded: operation, ...own, ...known?.running }
   const provider = new EtcdProvider(options, session.state)
   if (pki !== undefined) await provider.open()
@@ -78,9 +78,9 @@ export async function readStatus(
     readRejectedSources(context, seen, wire),
     readSections(context, pki),
     // In parallel with `ask`, because both may wait for the same unreachable hosts.
-    reveal === undefined ? undefined : seeEnded({ cluster, signal, reveal }, ended),
+    reveal === undefined ? undefined : observeEnded({ cluster, signal, reveal }, ended),
     notConverted(seen) ??
-      seeDrift({ provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target }, seen),
+      observeDrift({ provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target }, seen),
     unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
   ])
   // An operation may have changed the members without a record in `pki/`.
@@ -130,7 +130,7 @@ export async function readStatus(
 }
 
 /** `up` changes no member that another tool has set up. */
-function notConverted(seen: ObservedState): DriftSeen | undefined {
+function notConverted(seen: ObservedState): ObservedDrift | undefined {
   const found = reachedHosts(seen).flatMap(([name, on]) =>
     on.found === undefined ? [] : [`${name} runs ${starterText(on.found.starter)}`],
   )
@@ -149,10 +149,10 @@ async function progressIn(
 }
 
 async function ask(
-  { cluster, connections, signal }: SeeContext,
+  { cluster, connections, signal }: ObserveContext,
   seen: ObservedState,
   ended: readonly EndedMember[],
-): Promise<AskedSeen | undefined> {
+): Promise<ClusterAnswers | undefined> {
   const node = memberToAsk(cluster, seen)
   const connection = node === undefined ? undefined : connections.get(node.name)
   if (node === undefined || connection?.kind !== 'connected') return undefined
@@ -171,7 +171,7 @@ async function ask(
 
 /** The last journal lines of each member that is not healthy, from which `diagnose` finds the cause. */
 export async function readJournals(
-  { cluster, connections, signal }: Pick<SeeContext, 'cluster' | 'connections' | 'signal'>,
+  { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
   seen: ObservedState,
 ): Promise<ReadonlyMap<NodeName, string>> {
   const unhealthy = reachedHosts(seen).filter(([, on]) => on.unit.loaded && !isHealthy(on))

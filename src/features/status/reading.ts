@@ -1,14 +1,14 @@
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { NodeName } from '../../inventory/model.ts'
-import type { AskedSeen } from '../../observe/ask-cluster.ts'
+import type { ClusterAnswers } from '../../observe/ask-cluster.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
-import type { DriftSeen } from './drift.ts'
+import type { ObservedDrift } from './drift.ts'
 import type { StatusFacts, StatusWarning } from '../../session/status-section.ts'
 import type { SectionReadings } from './sections.ts'
 
 export interface StatusReading extends Omit<StatusFacts, 'clusterId'> {
-  asked: AskedSeen | undefined
-  drift: DriftSeen
+  asked: ClusterAnswers | undefined
+  drift: ObservedDrift
   /** Only with `--deep`. */
   integrity?: Integrity
   /** The last journal lines of members that are not healthy. */

@@ -1,4 +1,4 @@
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { features } from '../../session/feature.ts'
 import type { MachineContext } from '../../session/machines.ts'
@@ -11,7 +11,7 @@ export async function loadSections(): Promise<StatusSection[]> {
   return (await Promise.all(features().map(async (feature) => (await feature.status?.()) ?? []))).flat()
 }
 
-export function readSections(context: SeeContext, pki: PkiStore | undefined): Promise<SectionReadings> {
+export function readSections(context: ObserveContext, pki: PkiStore | undefined): Promise<SectionReadings> {
   return readEach((section) => section.read?.(context, pki))
 }
 

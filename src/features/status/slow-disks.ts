@@ -1,10 +1,10 @@
 import { countOf, slowOperations } from '../../observe/disk/latency.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 import type { StatusReading } from './reading.ts'
 
 /** Warns of members with a slow disk. Only their hosts are read again, for the likely reason. */
 export async function readSlowDisks(
-  context: SeeContext,
+  context: ObserveContext,
   wire: StatusReading['wire'],
 ): Promise<StatusReading['warnings']> {
   const warnings = [...wire].map(async ([host, { metrics }]) => {

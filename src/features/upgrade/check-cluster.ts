@@ -2,7 +2,7 @@ import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import type { Script } from '../../host/host.ts'
 import { shellFile } from '../../base/shell-file.ts'
@@ -15,7 +15,7 @@ import type { Session } from '../../session/session.ts'
 
 /** Refuses an upgrade from 3.4 to 3.5 with authentication, because etcd supports no rolling upgrade between them in this case. */
 export async function checkAuth(
-  context: SeeContext,
+  context: ObserveContext,
   { from, to }: UpgradePath,
   seen: ObservedState,
 ): Promise<Problem[]> {
@@ -60,7 +60,7 @@ export async function checkAlarms({ cluster, connections, signal }: Session, see
 }
 
 async function outputOf(
-  { connections, signal }: SeeContext,
+  { connections, signal }: ObserveContext,
   host: string,
   script: Script,
   what: string,

@@ -6,7 +6,7 @@ import { bringBinaries } from '../../desired/fetch-binaries.ts'
 import { turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from './upgrade-path.ts'
 import { parseVersion } from '../../etcd/releases/versions.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
 import { upgradeProbe } from './probe.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
@@ -72,7 +72,7 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
         if (cluster.version === to) await editRelease(session, from)
       },
     },
-    observe: () => seeHosts(session, [upgradeProbe]),
+    observe: () => observeHosts(session, [upgradeProbe]),
     suspend: suspendIfPossible,
     decide: (found) => {
       const members = withoutNewNodes(session, found.seen)

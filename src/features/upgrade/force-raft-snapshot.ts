@@ -1,5 +1,5 @@
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import { textFile, type FileWant } from '../../desired/file.ts'
+import { textFile, type DesiredFile } from '../../desired/file.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { isHealthy } from '../../observe/members.ts'
 import { hostChange } from '../../steps/host-change.ts'
@@ -92,7 +92,7 @@ function isBehind({ upgrade }: ReachedHost, past: bigint): boolean {
 }
 
 /** Appends the setting to the current file, because the inventory may have settings for the next release. The last line wins. */
-function envWithFrequentSnapshots({ env }: DesiredMember, on: ReachedHost): FileWant {
+function envWithFrequentSnapshots({ env }: DesiredMember, on: ReachedHost): DesiredFile {
   const { path, mode, owner, group } = env
   return textFile(path, `${on.files.get(path)?.text ?? ''}${variable}=${frequentCount}\n`, { mode, owner, group })
 }

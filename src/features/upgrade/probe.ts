@@ -7,12 +7,12 @@ import type { ParsedProbe } from '../../observe/probe/parsed.ts'
 
 declare module '../../observe/state.ts' {
   interface ReachedHost {
-    upgrade?: UpgradeSeen | undefined
+    upgrade?: ObservedUpgrade | undefined
   }
 }
 
 /** Facts about a host that are read only during a change of etcd's version. */
-export interface UpgradeSeen {
+export interface ObservedUpgrade {
   /** The last index in the newest snapshot of the raft log: at its start, a member reads no entries before it. */
   snapshotIndex: bigint
   /** The first keys, users and roles of the v2 API in that snapshot. Read only on the way to 3.6. */
@@ -35,7 +35,7 @@ export function upgradeProbe(cluster: HostCluster): ParsedProbe {
   }
 }
 
-export function readUpgrade(output: ProbeOutput): UpgradeSeen {
+export function readUpgrade(output: ProbeOutput): ObservedUpgrade {
   const words = output.stdout.split('\n').map((line) => line.split(' '))
   const valuesOf = (name: string): string[] => words.flatMap(([word, value = '']) => (word === name ? [value] : []))
   const index = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/.exec(valuesOf('snapshot')[0] ?? '')?.[1]

@@ -1,5 +1,5 @@
 import { layoutOf } from '../../etcd/layout.ts'
-import type { FileWant } from '../../desired/file.ts'
+import type { DesiredFile } from '../../desired/file.ts'
 import type { EtcdStep } from '../../desired/state.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { isHealthy } from '../../observe/members.ts'
@@ -30,7 +30,7 @@ export const stageBinaries: EtcdStep = {
     }),
 }
 
-function push(cluster: Cluster, { upgrade }: ReachedHost, wanted: readonly FileWant[]): HostChange {
+function push(cluster: Cluster, { upgrade }: ReachedHost, wanted: readonly DesiredFile[]): HostChange {
   const { nextDir } = layoutOf(cluster)
   return {
     what: `push ${wanted.map(nameOf).join(', ')} ${cluster.version} beside those in use`,

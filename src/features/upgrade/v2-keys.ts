@@ -8,7 +8,7 @@ import { layoutOf } from '../../etcd/layout.ts'
 import { minorSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import { logDirOf, readV2Keys, v2KeysOf, v2KeysText } from '../../observe/v2-keys.ts'
 import { shellFile } from '../../base/shell-file.ts'
@@ -22,7 +22,7 @@ export function needsEnableV2({ nodes }: Cluster, { from, to }: UpgradePath, see
 
 /** Refuses an upgrade from 3.5 to 3.6 if a member still has keys of the v2 API, because 3.6 would crash at its start. */
 export async function checkV2Keys(
-  { cluster, connections, signal }: SeeContext,
+  { cluster, connections, signal }: ObserveContext,
   way: UpgradePath,
   seen: ObservedState,
 ): Promise<Problem[]> {

@@ -1,11 +1,11 @@
 import type { Inventory, PathOptions } from '../define.ts'
-import { pathText, type Problem } from '../describe.ts'
+import { pathText, type InventoryProblem } from '../describe.ts'
 import { canonicalPath, isWithin, ownFolderProblem } from './host-path.ts'
 import { defaultPaths, pathOptions } from './path-presets.ts'
 import type { Partly } from '../partly.ts'
 
 /** Checks that only etcd uses the directories whose mode and owner etcd-deploy sets, and that no directory is inside another. */
-export function pathProblems(inventory: Partly<Inventory>): Problem[] {
+export function pathProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { service, nodes = {} } = inventory
   const given = pathOptions(inventory.paths)
   const common = { ...defaultPaths(inventory.paths), ...given }
@@ -25,9 +25,9 @@ const keys = ['bin', 'config', 'data', 'wal'] as const
 type Key = (typeof keys)[number]
 
 /** `given`: what the inventory sets in `paths` below `above`. `all`: these and the other directories on the same host. */
-function folderProblems(given: Folders, all: Folders, above: readonly string[] = []): Problem[] {
+function folderProblems(given: Folders, all: Folders, above: readonly string[] = []): InventoryProblem[] {
   const pathOf = (key: Key): string[] => [...(given[key] === undefined ? [] : above), 'paths', key]
-  const own = keys.flatMap((key): Problem[] => {
+  const own = keys.flatMap((key): InventoryProblem[] => {
     const path = given[key]
     const reason =
       path === undefined || key === 'bin' ? undefined : ownFolderProblem(path, key === 'config' ? 'config' : 'data')
@@ -38,13 +38,13 @@ function folderProblems(given: Folders, all: Folders, above: readonly string[] =
   return [...own, ...overlaps(all, pathOf, isNew), ...reserved(given, all.config ?? '', pathOf)]
 }
 
-function overlaps(all: Folders, pathOf: (key: Key) => string[], isNew: (key: Key) => boolean): Problem[] {
+function overlaps(all: Folders, pathOf: (key: Key) => string[], isNew: (key: Key) => boolean): InventoryProblem[] {
   const entries = keys.flatMap((key) => {
     const path = all[key]
     return path === undefined ? [] : [[key, canonicalPath(path)] as const]
   })
   return entries.flatMap(([key, path], index) =>
-    entries.slice(index + 1).flatMap(([other, otherPath]): Problem[] => {
+    entries.slice(index + 1).flatMap(([other, otherPath]): InventoryProblem[] => {
       if (!isNew(key) && !isNew(other)) return []
       const nameOf = (each: Key): string => pathText(pathOf(each))
       if (path === otherPath) {
@@ -63,7 +63,7 @@ function overlaps(all: Folders, pathOf: (key: Key) => string[], isNew: (key: Key
 }
 
 /** Checks that no path is in a directory that etcd-deploy needs for its own files. */
-function reserved(given: Folders, config: string, pathOf: (key: Key) => string[]): Problem[] {
+function reserved(given: Folders, config: string, pathOf: (key: Key) => string[]): InventoryProblem[] {
   const own = ['admin', 'backup'].map((name) => `${canonicalPath(config)}-${name}`)
   return keys.flatMap((key) => {
     const path = canonicalPath(given[key] ?? '')
@@ -73,7 +73,7 @@ function reserved(given: Folders, config: string, pathOf: (key: Key) => string[]
 }
 
 /** In the directory of the binaries, the wrapper would replace the real etcdctl and call itself. */
-function wrapperProblems({ paths, binaries }: Partly<Inventory>, service: string): Problem[] {
+function wrapperProblems({ paths, binaries }: Partly<Inventory>, service: string): InventoryProblem[] {
   if (service !== 'etcd') return []
   const { bin, wrapper } = pathOptions(paths)
   const place = canonicalPath(wrapper ?? '/usr/local/bin')
@@ -93,7 +93,7 @@ function wrapperProblems({ paths, binaries }: Partly<Inventory>, service: string
   })
 }
 
-function hiddenWrapper({ wrapper, ...all }: Folders): Problem[] {
+function hiddenWrapper({ wrapper, ...all }: Folders): InventoryProblem[] {
   return (['config', 'data', 'wal'] as const).flatMap((key) => {
     const folder = all[key]
     if (wrapper === undefined || folder === undefined || !isWithin(canonicalPath(wrapper), canonicalPath(folder)))
@@ -105,7 +105,7 @@ function hiddenWrapper({ wrapper, ...all }: Folders): Problem[] {
 }
 
 /** The unit has the same path of etcd on all hosts. */
-function installedProblems({ paths, binaries }: Partly<Inventory>): Problem[] {
+function installedProblems({ paths, binaries }: Partly<Inventory>): InventoryProblem[] {
   const installed = installedFolders(binaries)
   const [first] = installed
   if (first === undefined) return []

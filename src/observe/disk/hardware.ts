@@ -4,7 +4,7 @@ import { runScript } from '../../engine/run-script.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { shellFile } from '../../base/shell-file.ts'
-import type { SeeContext } from '../hosts.ts'
+import type { ObserveContext } from '../hosts.ts'
 
 export interface Hardware {
   cpus: number
@@ -24,7 +24,10 @@ export interface FileSystem {
   rotates: boolean
 }
 
-export async function readHardware({ cluster, connections, signal }: SeeContext, host: NodeName): Promise<Hardware> {
+export async function readHardware(
+  { cluster, connections, signal }: ObserveContext,
+  host: NodeName,
+): Promise<Hardware> {
   const { data, wal = data } = clusterOn(cluster, host).paths
   const what = 'read the hardware'
   const script = { text, args: [cluster.service.name, wal, data] }

@@ -2,13 +2,13 @@ import { envName } from '../../etcd/settings/env-line.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { heldData } from './held-data.ts'
-import type { HostSeen, ReachedHost } from '../state.ts'
+import type { ObservedHost, ReachedHost } from '../state.ts'
 
 /**
  * Describes the host of a member that another tool has set up like that of any other member, so that its health counts for the quorum. Once
  * the member runs in our unit, nothing changes here.
  */
-export function asFound(cluster: Cluster, name: NodeName, on: HostSeen): HostSeen {
+export function asFound(cluster: Cluster, name: NodeName, on: ObservedHost): ObservedHost {
   const found = cluster.nodes.find((node) => node.name === name)?.found
   if (found === undefined || on.kind !== 'reached' || on.process !== undefined) return on
   if (!on.others.some(({ pid }) => pid === found.pid)) return on

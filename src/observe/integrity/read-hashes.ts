@@ -6,19 +6,19 @@ import { parseHashKv } from '../../etcd/etcdctl-output.ts'
 import type { Node } from '../../inventory/model.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
-import { seeHosts, type SeeContext } from '../hosts.ts'
+import { observeHosts, type ObserveContext } from '../hosts.ts'
 import { isLeader, voters } from '../members.ts'
 import { reached, type ObservedState } from '../state.ts'
 import { compareHashes, type Hashes, type MemberHash } from './compare-hashes.ts'
 
 /** Asks each voter for the hash of its data at one revision. It begins again once if a compaction may have come in between. */
-export async function readHashes(context: SeeContext, seen: ObservedState): Promise<Hashes> {
+export async function readHashes(context: ObserveContext, seen: ObservedState): Promise<Hashes> {
   const first = await readOnce(context, seen)
   const compared = compareHashes(first).members.filter(({ hash }) => hash !== null)
-  return compared.length === inTurn(context, seen).length ? first : readOnce(context, await seeHosts(context))
+  return compared.length === inTurn(context, seen).length ? first : readOnce(context, await observeHosts(context))
 }
 
-async function readOnce(context: SeeContext, seen: ObservedState): Promise<Hashes> {
+async function readOnce(context: ObserveContext, seen: ObservedState): Promise<Hashes> {
   const asked = inTurn(context, seen)
   const revisions = asked.map((each) => each.revision).toSorted((a, b) => Number(a - b))
   // A damaged member may have a revision that the others have compacted, or have not reached.
@@ -33,7 +33,7 @@ async function readOnce(context: SeeContext, seen: ObservedState): Promise<Hashe
 }
 
 /** The voters that take part in the cluster, the leader last. */
-function inTurn({ cluster }: SeeContext, seen: ObservedState): { node: Node; revision: bigint }[] {
+function inTurn({ cluster }: ObserveContext, seen: ObservedState): { node: Node; revision: bigint }[] {
   return cluster.nodes
     .flatMap((node) => {
       const on = reached(seen, node.name)
@@ -45,7 +45,7 @@ function inTurn({ cluster }: SeeContext, seen: ObservedState): { node: Node; rev
 }
 
 async function hashOf(
-  { cluster, connections, emit, signal }: SeeContext,
+  { cluster, connections, emit, signal }: ObserveContext,
   node: Node,
   revision: bigint,
   highest: bigint,

@@ -1,8 +1,8 @@
 import type { Node } from '../../inventory/model.ts'
-import type { FirewallSeen, ReachedHost } from '../state.ts'
+import type { ObservedFirewall, ReachedHost } from '../state.ts'
 
 /** Returns undefined if the script did not look for a firewall. */
-export function readFirewall(lines: readonly string[]): FirewallSeen | undefined {
+export function readFirewall(lines: readonly string[]): ObservedFirewall | undefined {
   const words = lines.filter((line) => line.startsWith('#@ ')).map((line) => line.slice(3))
   const kind = words.find((line) => ['firewalld', 'ufw', 'nft', 'iptables', 'none'].includes(line))
   const rest = (name: string): string[] =>
@@ -56,7 +56,7 @@ function readZones(lines: readonly string[]): Map<string, string> {
 }
 
 /** The input chains of tables that block some new connections. */
-function inputChains(lines: readonly string[]): FirewallSeen {
+function inputChains(lines: readonly string[]): ObservedFirewall {
   const closing = new Set<string>()
   const inputs: { table: string; chain: string | undefined }[] = []
   let table = ''

@@ -1,11 +1,11 @@
 import { listenersOf, type Listener } from '../../etcd/listeners.ts'
 import type { Endpoints, Node } from '../../inventory/model.ts'
-import type { SocketSeen } from '../state.ts'
+import type { ObservedSocket } from '../state.ts'
 
 /** The member's ports that these sockets use. */
 export function takenPorts(
   node: Endpoints & Partial<Pick<Node, 'settings'>>,
-  sockets: readonly SocketSeen[],
+  sockets: readonly ObservedSocket[],
 ): Pick<Listener, 'what' | 'port'>[] {
   const taken = listenersOf(node)
     .filter((listener) => sockets.some((socket) => socket.port === listener.port && overlaps(socket.address, listener)))

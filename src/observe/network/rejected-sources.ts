@@ -1,11 +1,11 @@
 import { shellFile } from '../../base/shell-file.ts'
 import { runScript } from '../../engine/run-script.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
-import type { SeeContext } from '../hosts.ts'
+import type { ObserveContext } from '../hosts.ts'
 import { canonicalIp } from '../../pki/sans.ts'
 import { reachedHosts, type ObservedState } from '../state.ts'
 import { peerCertificateAddresses } from './peer-connections.ts'
-import type { WireSeen } from './tls-endpoints.ts'
+import type { ObservedWire } from './tls-endpoints.ts'
 
 /** A member that connects to its peers from an address that its certificate does not name, for example behind NAT. */
 export interface RejectedSource {
@@ -15,9 +15,9 @@ export interface RejectedSource {
 
 /** Only the peers see the address from which a member connects, so ask their journals if a connection is missing. */
 export async function readRejectedSources(
-  { cluster, connections, signal }: Pick<SeeContext, 'cluster' | 'connections' | 'signal'>,
+  { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
   seen: ObservedState,
-  wire: ReadonlyMap<NodeName, WireSeen>,
+  wire: ReadonlyMap<NodeName, ObservedWire>,
 ): Promise<RejectedSource[]> {
   const isMissing = [...wire.values()].some(
     ({ metrics }) => metrics.kind === 'read' && [...metrics.metrics.activePeers.values()].includes(0),

@@ -9,19 +9,19 @@ import type { Connection } from '../../host/host.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import type { Certificate } from '../../pki/certificate.ts'
 import { shakeHands, type Credentials } from './tls-handshake.ts'
-import type { SeeContext } from '../hosts.ts'
+import type { ObserveContext } from '../hosts.ts'
 import { fetchMetrics } from '../fetch-metrics.ts'
 
 /** Facts that only a connection to the member's ports can show. */
-export interface WireSeen {
-  server: ServedSeen
-  peer: ServedSeen
-  metrics: MetricsSeen
+export interface ObservedWire {
+  server: ObservedHandshake
+  peer: ObservedHandshake
+  metrics: ObservedMetrics
 }
 
 /** A certificate as it was presented in a handshake. */
-export type ServedSeen = { kind: 'served'; certificate: Certificate } | NotSeen
-export type MetricsSeen = { kind: 'read'; metrics: MemberMetrics } | NotSeen
+export type ObservedHandshake = { kind: 'served'; certificate: Certificate } | NotSeen
+export type ObservedMetrics = { kind: 'read'; metrics: MemberMetrics } | NotSeen
 
 export interface NotSeen {
   kind: 'not-seen'
@@ -29,29 +29,29 @@ export interface NotSeen {
 }
 
 /** Connects to the ports of all members. `without`: what the caller does not need. */
-export async function seeWires(
-  { cluster, connections, signal }: Pick<SeeContext, 'cluster' | 'connections' | 'signal'>,
+export async function observeWires(
+  { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
   credentials: Credentials | undefined,
   without?: 'metrics',
-): Promise<Map<NodeName, WireSeen>> {
+): Promise<Map<NodeName, ObservedWire>> {
   const seen = await Promise.all(
-    cluster.nodes.map(async (node): Promise<[NodeName, WireSeen][]> => {
+    cluster.nodes.map(async (node): Promise<[NodeName, ObservedWire][]> => {
       const connection = connections.get(node.name)
       return connection === undefined
         ? []
-        : [[node.name, await seeWire(cluster, node, connection, { credentials, signal, without })]]
+        : [[node.name, await observeWire(cluster, node, connection, { credentials, signal, without })]]
     }),
   )
   return new Map(seen.flat())
 }
 
 /** Connects to the client and peer ports through the host's sshd, or directly if sshd allows no forwarding. */
-export async function seeWire(
+export async function observeWire(
   cluster: Cluster,
   node: Node,
   connection: Connection,
   context: Pick<Line, 'credentials' | 'signal' | 'without'>,
-): Promise<WireSeen> {
+): Promise<ObservedWire> {
   const clientPort: Port = {
     onHost: localClientAddress(node),
     outside: node.client.address,
@@ -104,24 +104,24 @@ async function onLine<T>(line: Line, port: Port, work: Work<T>): Promise<T | { w
   }
 }
 
-const readMember: Work<{ server: ServedSeen; metrics: MetricsSeen }> = async (socket, line) => {
+const readMember: Work<{ server: ObservedHandshake; metrics: ObservedMetrics }> = async (socket, line) => {
   if (line.tls === 'off') return { server: notSeen('TLS is off'), metrics: await readMetrics(socket, line.signal) }
   const { secure, certificate } = await shakeHands(socket, line.credentials, line.signal)
-  const server: ServedSeen = { kind: 'served', certificate }
+  const server: ObservedHandshake = { kind: 'served', certificate }
   if (line.without === 'metrics') return { server, metrics: notSeen('not needed') }
   if (line.tls === 'mutual' && line.credentials === undefined)
     return { server, metrics: notSeen('pki/ has no client certificate') }
   return { server, metrics: await readMetrics(secure, line.signal) }
 }
 
-const readPeer: Work<{ peer: ServedSeen }> = async (socket, line) => {
+const readPeer: Work<{ peer: ObservedHandshake }> = async (socket, line) => {
   if (line.tls === 'off') return { peer: notSeen('TLS is off') }
   const { certificate } = await shakeHands(socket, line.credentials, line.signal)
   return { peer: { kind: 'served', certificate } }
 }
 
 /** Keeps the served certificate even if the member then rejects the request. */
-async function readMetrics(socket: Duplex, signal: AbortSignal): Promise<MetricsSeen> {
+async function readMetrics(socket: Duplex, signal: AbortSignal): Promise<ObservedMetrics> {
   try {
     const metrics = await fetchMetrics(socket, signal)
     return metrics === undefined ? notSeen('its /metrics page is not etcd’s') : { kind: 'read', metrics }

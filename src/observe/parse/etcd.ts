@@ -1,8 +1,8 @@
 import type { ProbeOutput } from '../../engine/playbook.ts'
 import { parseEndpointStatus, parseMemberList } from '../../etcd/etcdctl-output.ts'
-import type { EtcdSeen } from '../state.ts'
+import type { ObservedEtcd } from '../state.ts'
 
-export function readEtcd(output: ProbeOutput | undefined): EtcdSeen | undefined {
+export function readEtcd(output: ProbeOutput | undefined): ObservedEtcd | undefined {
   // These lines are about the files of the member, which are also read while it is stopped.
   if (output === undefined || output.stdout.replaceAll(/^(?:v2|stored) .*/gm, '').trim() === '') return undefined
   const answer = (name: string): { text: string; code: number } => {

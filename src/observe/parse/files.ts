@@ -1,11 +1,11 @@
-import type { FileSeen, ReachedHost, FormedSeen } from '../state.ts'
+import type { ObservedFile, ReachedHost, ObservedFormedMarker } from '../state.ts'
 import { parseOperation } from '../../engine/operation.ts'
 
-const types: Readonly<Record<string, FileSeen['type']>> = { directory: 'directory', 'symbolic link': 'link' }
+const types: Readonly<Record<string, ObservedFile['type']>> = { directory: 'directory', 'symbolic link': 'link' }
 
 /** Files and directories by path, with text and SHA-256 if these were read. */
-export function readFiles(stat: string[], sums: string[], text: string[]): Map<string, FileSeen> {
-  const files = new Map<string, FileSeen>()
+export function readFiles(stat: string[], sums: string[], text: string[]): Map<string, ObservedFile> {
+  const files = new Map<string, ObservedFile>()
   for (const line of stat) {
     const [path, kind, mode, owner, group, size, modified] = line.split('|')
     if (path === undefined || kind === undefined || modified === undefined) continue
@@ -49,9 +49,14 @@ export function readEntries(lines: string[]): string[] {
 }
 
 /** Parses the record of the cluster that the host keeps outside the data directory. */
-export function readFormed(text: string): FormedSeen {
+export function readFormed(text: string): ObservedFormedMarker {
   try {
-    const { cluster = '', clusterId = '', token = '', formedAt = '' } = JSON.parse(text) as Partial<FormedSeen>
+    const {
+      cluster = '',
+      clusterId = '',
+      token = '',
+      formedAt = '',
+    } = JSON.parse(text) as Partial<ObservedFormedMarker>
     return { cluster, clusterId, token, formedAt }
   } catch {
     // An unreadable record still proves that a cluster was formed, so no bootstrap may replace it.

@@ -12,11 +12,11 @@ import { readAdded, readProcess, readUnit } from './service.ts'
 import { withoutGiven } from '../service-environment.ts'
 import { readStoredBytes } from '../stored-database.ts'
 import { readV2Keys } from '../v2-keys.ts'
-import type { HostSeen, OtherEtcd } from '../state.ts'
+import type { ObservedHost, OtherEtcd } from '../state.ts'
 import { readMore, type ParsedProbe } from '../probe/parsed.ts'
 
 /** Parses the output of the probes. Invalid parts count as missing, which never makes a step less careful. */
-export function readHost(cluster: Cluster, reading: HostReading, more: readonly ParsedProbe[] = []): HostSeen {
+export function readHost(cluster: Cluster, reading: HostReading, more: readonly ParsedProbe[] = []): ObservedHost {
   if (reading.kind === 'unreachable') return reading
   const output = reading.outputs['host']
   if (output === undefined || output.code !== 0) {

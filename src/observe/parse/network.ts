@@ -2,12 +2,12 @@ import type { ProbeOutput } from '../../engine/playbook.ts'
 import { isLoopback } from '../../etcd/urls.ts'
 import { canonicalIp } from '../../pki/sans.ts'
 import { virtualDevice } from '../certificate-addresses.ts'
-import type { AddressSeen, OtherEtcd, ReachedHost, SocketSeen } from '../state.ts'
+import type { ObservedAddress, OtherEtcd, ReachedHost, ObservedSocket } from '../state.ts'
 
 /**
  * `10.0.0.1/24 eth0 brd 10.0.0.255 scope global secondary eth0`. From /proc, an IPv6 address is 32 hex digits, followed by its device only.
  */
-export function readAddress(line: string): AddressSeen | undefined {
+export function readAddress(line: string): ObservedAddress | undefined {
   const [text = '', device = '', ...words] = line.split(/\s+/)
   const [written = '', prefix] = text.split('/')
   const address = /^[0-9a-f]{32}$/.test(written) ? written.match(/.{4}/g)?.join(':') : written
@@ -18,7 +18,7 @@ export function readAddress(line: string): AddressSeen | undefined {
 }
 
 /** `0: 0B60D50A:094B 00000000:0000 0A … 0 0 12345 …`: little-endian words in hex; the inode last. */
-export function readListening(line: string): (SocketSeen & { inode: string }) | undefined {
+export function readListening(line: string): (ObservedSocket & { inode: string }) | undefined {
   const fields = line.trim().split(/\s+/)
   const [hex, port] = fields[1]?.split(':') ?? []
   if (hex === undefined || port === undefined) return undefined
@@ -33,7 +33,7 @@ function ipv6(bytes: string[]): string {
 }
 
 /** `line`: an address and the device of a route that uses it as source. Routes of container networks do not lead to other hosts. */
-export function isRouteSource({ address }: AddressSeen, lines: readonly string[]): boolean {
+export function isRouteSource({ address }: ObservedAddress, lines: readonly string[]): boolean {
   return lines.some((line) => {
     const [source = '', device = ''] = line.split(' ')
     return canonicalIp(source) === address && !virtualDevice.test(device)
@@ -72,7 +72,7 @@ function peerLines(output: ProbeOutput | undefined): [name: string, code: string
 }
 
 /** `.1234 my-etcd.service`, then a line for each socket and directory that this process has open. */
-export function readOthers(lines: string[], listening: (SocketSeen & { inode: string })[]): OtherEtcd[] {
+export function readOthers(lines: string[], listening: (ObservedSocket & { inode: string })[]): OtherEtcd[] {
   const others: OtherEtcd[] = []
   for (const line of lines) {
     const at = line.indexOf(' ')

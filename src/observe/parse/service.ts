@@ -1,8 +1,8 @@
 import { variablesOf } from '../../etcd/service/unit-lines.ts'
 import { isForEtcd } from '../service-environment.ts'
-import type { AddedToService, ProcessSeen, TextSeen, UnitSeen } from '../state.ts'
+import type { AddedToService, ObservedProcess, ObservedText, ObservedUnit } from '../state.ts'
 
-export function readUnit(lines: string[]): UnitSeen {
+export function readUnit(lines: string[]): ObservedUnit {
   const values = pairs(lines)
   return {
     loaded: values['LoadState'] === 'loaded',
@@ -17,7 +17,7 @@ export function readUnit(lines: string[]): UnitSeen {
   }
 }
 
-export function readProcess(lines: string[], environment: string[]): ProcessSeen {
+export function readProcess(lines: string[], environment: string[]): ObservedProcess {
   const values = pairs(lines)
   const startedS = Number(values['startedAt']) / Number(values['hertz'] ?? 100)
   return {
@@ -41,8 +41,8 @@ export function readAdded(lines: (section: string) => string[]): AddedToService 
 }
 
 /** `file PATH`, then the lines of this file, each after a `|`. */
-function readTexts(lines: string[]): TextSeen[] {
-  const texts: TextSeen[] = []
+function readTexts(lines: string[]): ObservedText[] {
+  const texts: ObservedText[] = []
   for (const line of lines) {
     if (line.startsWith('file ')) texts.push({ path: line.slice('file '.length), text: '' })
     const last = texts.at(-1)

@@ -8,7 +8,7 @@ import { databaseFile, reclaimedMark } from '../stored-database.ts'
 import { logDirOf } from '../v2-keys.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
-import type { HostSeen, ReachedHost } from '../state.ts'
+import type { ObservedHost, ReachedHost } from '../state.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { featureFiles, pathsOf, type FeatureFile } from '../../etcd/feature-files.ts'
 
@@ -51,7 +51,7 @@ function featurePaths(cluster: Cluster, ...kinds: FeatureFile['kind'][]): string
 }
 
 /** Reads everything that the steps need to know about a host. Facts that cannot change during a run are copied from `before`. */
-export function hostProbe(cluster: Cluster, node: Node, before?: HostSeen): Probe {
+export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): Probe {
   const at = layoutOf(cluster)
   const { data, wal = '', bin, config } = clusterOn(cluster, node).paths
   const folders = [

@@ -3,7 +3,7 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { asMember } from '../../observe/found/as-member.ts'
 import { findEtcd } from './find-etcd.ts'
-import { seeHosts, type SeeContext } from '../../observe/hosts.ts'
+import { observeHosts, type ObserveContext } from '../../observe/hosts.ts'
 import { heldData } from '../../observe/found/held-data.ts'
 import { reached, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import type { ProbeOf } from '../../observe/probe/parsed.ts'
@@ -12,12 +12,12 @@ import type { ProbeOf } from '../../observe/probe/parsed.ts'
  * Reads all hosts, also with members that another tool has set up: the returned cluster tells how to reach these. Only for commands that change
  * no member, and for `adopt`.
  */
-export async function seeMembers(
-  context: SeeContext,
+export async function observeMembers(
+  context: ObserveContext,
   more: readonly ProbeOf[] = [],
 ): Promise<{ cluster: Cluster; seen: ObservedState }> {
   const { cluster } = context
-  const seen = await seeHosts(context, more)
+  const seen = await observeHosts(context, more)
   const others = cluster.nodes.filter((node) => runsAsFound(cluster, node, reached(seen, node.name)))
   if (others.length === 0) return { cluster, seen }
   const now = new Date()
@@ -37,7 +37,7 @@ export async function seeMembers(
   )
   const byName = new Map(found)
   const withFound = { ...cluster, nodes: cluster.nodes.map((node) => byName.get(node.name) ?? node) }
-  return { cluster: withFound, seen: await seeHosts({ ...context, cluster: withFound }, more) }
+  return { cluster: withFound, seen: await observeHosts({ ...context, cluster: withFound }, more) }
 }
 
 /** Our service does not run, but an etcd of another tool uses the data directory of this node. */

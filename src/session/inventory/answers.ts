@@ -2,7 +2,7 @@ import { homedir } from 'node:os'
 import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
 import { usageError, type DeployError } from '../../base/errors.ts'
-import { pathText, type Problem } from '../../inventory/describe.ts'
+import { pathText, type InventoryProblem } from '../../inventory/describe.ts'
 import type { AskPerson } from '../../ui/ask.ts'
 import type { CommonOptions } from '../options.ts'
 import { nameProblem } from '../../inventory/names.ts'
@@ -25,7 +25,7 @@ export interface Answering {
   /** Undefined without a terminal. */
   ask: Pick<AskPerson, 'text'> | undefined
   /** Returns the problems of an inventory with the answers so far. */
-  problemsOf(raw: Raw): readonly Problem[]
+  problemsOf(raw: Raw): readonly InventoryProblem[]
   print(line: string): void
 }
 

@@ -3,7 +3,7 @@ import { takeLocks } from '../../engine/locks.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { exitCode, refusedError, type ExitCode } from '../../base/errors.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { abortLine, recordedOperation, checkUnfinished } from '../../preflight/unfinished.ts'
 import { progressOf } from './registry.ts'
 import { contextOf, type Session } from '../session.ts'
@@ -37,7 +37,7 @@ export async function abortOperation(
   const locks = await takeLocks(context.connections, context.fence, { ...context, probes: () => [] })
   try {
     const signal = AbortSignal.any([session.signal, locks.lost])
-    const seen = await seeHosts({ ...session, signal }, probes)
+    const seen = await observeHosts({ ...session, signal }, probes)
     const operation = await recordedOperation(session.state, seen)
     if (operation === undefined) {
       emit({ type: 'note', message: `no ${name} is unfinished, so there is nothing to cancel` })

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 
 import { hasQuorum } from '../../observe/members.ts'
-import { seeHosts } from '../../observe/hosts.ts'
+import { observeHosts } from '../../observe/hosts.ts'
 import { reachedHosts } from '../../observe/state.ts'
 import { takeSnapshot } from './take.ts'
 import type { Session } from '../session.ts'
@@ -13,7 +13,7 @@ export async function snapshotBeforeChange(
   without?: string,
 ): Promise<void> {
   const { cluster, emit } = session
-  const seen = await seeHosts(session)
+  const seen = await observeHosts(session)
   // The run will be refused, and each attempt would leave another file.
   if (needs === 'every host' && reachedHosts(seen).length < cluster.nodes.length) return
   if (!hasQuorum(cluster, seen)) {

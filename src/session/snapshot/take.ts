@@ -1,7 +1,7 @@
-import { seeMembers } from '../found/observe-members.ts'
+import { observeMembers } from '../found/observe-members.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { task } from '../../engine/task.ts'
-import type { SeeContext } from '../../observe/hosts.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
 import { download, type SavedSnapshot } from './download.ts'
 import { refuseExisting } from './local-file.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
@@ -9,20 +9,20 @@ import { DeployError } from '../../base/errors.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { isHealthy, isLeader, voters } from '../../observe/members.ts'
 import { reached, type ReachedHost, type ObservedState } from '../../observe/state.ts'
-import { tellV2Keys } from '../../observe/v2-keys.ts'
+import { warnOfV2Keys } from '../../observe/v2-keys.ts'
 
 export type { SavedSnapshot } from './download.ts'
 
 /** Saves a snapshot from the healthiest member into a new local file. The file is created only after the snapshot was verified. */
 export async function takeSnapshot(
-  context: SeeContext,
+  context: ObserveContext,
   file: string,
   /** A member whose data may be damaged. */
   without?: string,
 ): Promise<SavedSnapshot & { mayLackWrites?: true }> {
   refuseExisting(file)
   const { connections } = context
-  const { cluster, seen } = await seeMembers(context)
+  const { cluster, seen } = await observeMembers(context)
   const nodes = cluster.nodes.filter((node) => node.name !== without)
   const { mayLackWrites, ...from } = healthiest({ ...cluster, nodes }, seen)
   const { name } = from.node
@@ -31,7 +31,7 @@ export async function takeSnapshot(
       type: 'warning',
       message: `the cluster has no quorum: the snapshot has the data of ${name}, which may lack the last writes`,
     })
-  tellV2Keys(context, seen)
+  warnOfV2Keys(context, seen)
   const host = hostOf(connections, name)
   const named = { id: 'snapshot', what: `save a snapshot through ${name}` }
   const onProgress = (done: number, total: number): void =>

@@ -1,22 +1,35 @@
 import { describe, expect, test } from 'vitest'
-import { bytesContent, differing, putFiles, seenOnce, textFile, type FileWant } from '../../../src/desired/file.ts'
-import type { FileSeen, ObservedState } from '../../../src/observe/state.ts'
+import {
+  bytesContent,
+  differing,
+  putFiles,
+  onceInstalled,
+  textFile,
+  type DesiredFile,
+} from '../../../src/desired/file.ts'
+import type { ObservedFile, ObservedState } from '../../../src/observe/state.ts'
 import { cluster, stopped } from '../observe/samples.ts'
 
 const rights = { mode: 0o640, owner: 'root', group: 'etcd' }
 const settings = textFile('/etc/etcd/etcd.env', 'A=1\nB=2\n', rights)
-const key: FileWant = { path: '/k', ...rights, shows: 'secret', content: bytesContent(Buffer.from('-----KEY sesame')) }
+const key: DesiredFile = {
+  path: '/k',
+  ...rights,
+  shows: 'secret',
+  content: bytesContent(Buffer.from('-----KEY sesame')),
+}
 
-function seen(files: Record<string, FileSeen>): ObservedState {
+function seen(files: Record<string, ObservedFile>): ObservedState {
   return { hosts: new Map([['node1', { ...stopped(cluster(), 'node1'), files: new Map(Object.entries(files)) }]]) }
 }
 
-const change = (files: Record<string, FileSeen>, wants: FileWant[]) => putFiles(seen(files), 'node1', 'install', wants)
-const previousKey: FileSeen = { ...seenOnce(key), sha256: 'of another', text: 'previous sesame' }
+const change = (files: Record<string, ObservedFile>, wants: DesiredFile[]) =>
+  putFiles(seen(files), 'node1', 'install', wants)
+const previousKey: ObservedFile = { ...onceInstalled(key), sha256: 'of another', text: 'previous sesame' }
 
 describe('the printed difference', () => {
   test('shows settings line by line', () => {
-    const previous = { ...seenOnce(settings), sha256: 'previous', text: 'A=1\nB=1\n' }
+    const previous = { ...onceInstalled(settings), sha256: 'previous', text: 'A=1\nB=1\n' }
     const { diff, why } = change({ [settings.path]: previous }, [settings])
     expect(diff).toContain(' A=1\n-B=1\n+B=2\n')
     expect(why).toBe('/etc/etcd/etcd.env differs')
@@ -33,14 +46,14 @@ describe('the printed difference', () => {
   })
 })
 
-test.each<[string, Partial<FileSeen> | undefined, string]>([
+test.each<[string, Partial<ObservedFile> | undefined, string]>([
   ['missing', undefined, '/k missing'],
   ['other bytes', { sha256: 'x' }, '/k differs'],
   ['another mode', { mode: 0o644 }, '/k mode 0644 instead of 0640'],
   ['another owner', { owner: 'ana' }, '/k owner ana:etcd instead of root:etcd'],
   ['another group', { group: 'ana' }, '/k owner root:ana instead of root:etcd'],
 ])('a file is replaced: %s', (_, parts, why) => {
-  const files: Record<string, FileSeen> = parts === undefined ? {} : { '/k': { ...seenOnce(key), ...parts } }
+  const files: Record<string, ObservedFile> = parts === undefined ? {} : { '/k': { ...onceInstalled(key), ...parts } }
   expect(change(files, [key]).why).toBe(why)
   expect(differing({ ...stopped(cluster(), 'node1'), files: new Map(Object.entries(files)) }, [key])).toEqual([key])
 })

@@ -1,7 +1,7 @@
 import type { Cluster } from '../../../src/inventory/model.ts'
 import type { ObservedState } from '../../../src/observe/state.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
-import { membersWanted } from '../../../src/desired/build-members.ts'
+import { desiredMembers } from '../../../src/desired/build-members.ts'
 import type { Formation } from '../../../src/desired/formation.ts'
 
 /** The desired state of these hosts, with placeholders for certificates. The binaries are already installed. */
@@ -11,7 +11,7 @@ export function wanted(
   formation: Formation,
   { downloaded = true } = {},
 ): DesiredState {
-  const members = membersWanted({
+  const members = desiredMembers({
     cluster,
     seen,
     formation,

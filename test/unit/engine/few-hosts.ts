@@ -39,7 +39,7 @@ export function fewHosts(names: readonly string[], more: Partial<RunContext> = {
         ),
       prepare: () => Promise.resolve(null),
       check: () => [],
-      checkWanted: () => [],
+      checkDesired: () => [],
       guard: () => undefined,
     },
     context: {

@@ -53,13 +53,13 @@ describe('the quorum check reads the hosts again', () => {
           typed: () => Promise.reject(new Error('asked')),
         },
       })
-      const seenByGuard: (string | undefined)[] = []
+      const observedByGuard: (string | undefined)[] = []
       hosts.provider.guard = (_, _want, seen) => {
-        seenByGuard.push(seen.get('a'))
+        observedByGuard.push(seen.get('a'))
         return seen.get('a') === 'worse' ? refusal(false) : refusal(true)
       }
       await expect(converge([renewing({ takesDown: true })], hosts.provider, hosts.context)).rejects.toBe(error)
-      expect(seenByGuard).toEqual(['old', 'worse'])
+      expect(observedByGuard).toEqual(['old', 'worse'])
     })
   })
 })
@@ -98,13 +98,13 @@ describe('if the quorum check refuses a change', () => {
 
 test('--on limits which hosts are changed, but the quorum check sees all hosts', async () => {
   const hosts = fewHosts(['a', 'b', 'c'])
-  const seenByGuard: string[][] = []
+  const observedByGuard: string[][] = []
   const checked: string[][] = []
-  hosts.provider.guard = (_, _want, seen) => void seenByGuard.push([...seen.keys()])
+  hosts.provider.guard = (_, _want, seen) => void observedByGuard.push([...seen.keys()])
   hosts.provider.check = (seen) => (checked.push([...seen.keys()]), [])
   await converge([renewing({ takesDown: true })], hosts.provider, { ...hosts.context, on: new Set(['b']) })
   expect(Object.fromEntries(hosts.now)).toEqual({ a: 'old', b: 'new', c: 'old' })
-  expect(seenByGuard).toEqual([['a', 'b', 'c']])
+  expect(observedByGuard).toEqual([['a', 'b', 'c']])
   expect(new Set(checked.map((names) => names.join()))).toEqual(new Set(['a,b,c']))
 })
 

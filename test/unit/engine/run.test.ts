@@ -177,7 +177,7 @@ describe('a run', () => {
     words.set('b', ['both'])
     const problem = { error: new DeployError({ message: 'the data of b is gone', exitCode: exitCode.refused }) }
     const isOutdated = () => types().includes('change-end') && types().at(-1) !== 'observe-end'
-    const doubting = { ...provider(), checkWanted: () => (isOutdated() ? [problem] : []) }
+    const doubting = { ...provider(), checkDesired: () => (isOutdated() ? [problem] : []) }
     const [first] = stages
     await converge(first ? [first] : [], doubting, context({ pauses: 'all' }))
     expect(words.get('a')).toEqual(['both'])
@@ -238,7 +238,7 @@ function provider(): Provider<null, ObservedState> {
       ),
     prepare: () => Promise.resolve(null),
     check: () => [],
-    checkWanted: () => [],
+    checkDesired: () => [],
     guard: () => undefined,
   }
 }

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { mayBeElecting } from '../../../src/observe/after-election.ts'
-import type { HostSeen } from '../../../src/observe/state.ts'
+import type { ObservedHost } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, stopped } from './samples.ts'
 
 const of = cluster()
-const serving = (name: string): HostSeen => host(of, name)
-const leaderless = (name: string): HostSeen =>
+const serving = (name: string): ObservedHost => host(of, name)
+const leaderless = (name: string): ObservedHost =>
   host(of, name, { etcd: etcd(of, name, { healthy: false }, { leader: undefined }) })
 
-test.each<[string, boolean, HostSeen[]]>([
+test.each<[string, boolean, ObservedHost[]]>([
   ['the leader has failed and the others run', true, [stopped(of, 'node1'), leaderless('node2'), leaderless('node3')]],
   ['one of them already knows the new leader', true, [away, leaderless('node2'), serving('node3')]],
   ['two are healthy, which is a quorum', false, [leaderless('node1'), serving('node2'), serving('node3')]],
@@ -18,6 +18,6 @@ test.each<[string, boolean, HostSeen[]]>([
     [stopped(of, 'node1'), stopped(of, 'node2'), leaderless('node3')],
   ],
 ])('if %s, an election may be in progress: %s', (_, expected, [node1, node2, node3]) => {
-  const hosts = Object.entries({ node1, node2, node3 }) as [string, HostSeen][]
+  const hosts = Object.entries({ node1, node2, node3 }) as [string, ObservedHost][]
   expect(mayBeElecting(of, { hosts: new Map(hosts) })).toBe(expected)
 })

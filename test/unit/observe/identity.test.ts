@@ -4,7 +4,7 @@ import { layoutOf } from '../../../src/etcd/layout.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { targetProblems } from '../../../src/observe/identity.ts'
 import { membershipProblems } from '../../../src/preflight/membership.ts'
-import type { FileSeen, HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedFile, ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { cluster, etcd, host, memberEntries } from './samples.ts'
 import { errorsOf } from '../errors-of.ts'
 
@@ -17,7 +17,7 @@ function inventory(addresses: Record<string, string>): Cluster {
 
 /** `answers`: for each node, the name and the ID of the member on the host that SSH reaches. */
 function seen(answers: Record<string, [name: string, id: string]>, members: MemberEntry[] = three): ObservedState {
-  const hosts = Object.entries(answers).map(([node, [name, memberId]]): [string, HostSeen] => {
+  const hosts = Object.entries(answers).map(([node, [name, memberId]]): [string, ObservedHost] => {
     const process = { executable: '', upS: 9, environment: { ETCD_NAME: name } }
     return [node, host(of, node, { process, etcd: etcd(of, node, { members }, { memberId }) })]
   })
@@ -96,8 +96,8 @@ test.each<[string, Cluster, ObservedState, string[]]>([
 
 test('without quorum, nothing is written to a host that has the member of another node', () => {
   const text = 'ETCD_NAME=node3\n'
-  const env: FileSeen = { type: 'file', mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0, text }
-  const data: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
+  const env: ObservedFile = { type: 'file', mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0, text }
+  const data: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
   const files = new Map([
     [layoutOf(of).env, env],
     ['/var/lib/etcd/member', data],

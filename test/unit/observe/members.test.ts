@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import { transfereeFor, voters } from '../../../src/observe/members.ts'
-import type { HostSeen } from '../../../src/observe/state.ts'
+import type { ObservedHost } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from './samples.ts'
 
 const of = cluster()
 
 /** node1 leads; the other two have applied this much. */
-function transferee(applied2: bigint, applied3: bigint, others: Record<string, HostSeen> = {}): string | undefined {
-  const follower = (name: string, raftAppliedIndex: bigint): HostSeen =>
+function transferee(applied2: bigint, applied3: bigint, others: Record<string, ObservedHost> = {}): string | undefined {
+  const follower = (name: string, raftAppliedIndex: bigint): ObservedHost =>
     host(of, name, { etcd: etcd(of, name, {}, { raftAppliedIndex }) })
-  const all: Record<string, HostSeen> = {
+  const all: Record<string, ObservedHost> = {
     node1: host(of, 'node1'),
     node2: follower('node2', applied2),
     node3: follower('node3', applied3),
@@ -26,12 +26,12 @@ test.each([
 })
 
 test('compares the raft index if etcd reports no applied index (3.3)', () => {
-  const told = (name: string, raftIndex: bigint): HostSeen =>
+  const told = (name: string, raftIndex: bigint): ObservedHost =>
     host(of, name, { etcd: etcd(of, name, {}, { raftAppliedIndex: undefined, raftIndex }) })
   expect(transferee(0n, 0n, { node2: told('node2', 5n), node3: told('node3', 6n) })).toBe('c3')
 })
 
-test.each<[string, HostSeen]>([
+test.each<[string, ObservedHost]>([
   ['a learner', host(of, 'node3', { etcd: etcd(of, 'node3', {}, { isLearner: true, raftAppliedIndex: 200n }) })],
   [
     'an unhealthy member',

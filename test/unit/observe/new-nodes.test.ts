@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { hostsOf, newNodes } from '../../../src/observe/new-nodes.ts'
-import type { HostSeen, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedHost, ReachedHost } from '../../../src/observe/state.ts'
 import { away, cluster, host, memberEntries } from './samples.ts'
 
 const members = cluster()
@@ -9,8 +9,8 @@ const of = cluster({
 })
 const empty: Partial<ReachedHost> = { process: undefined, etcd: undefined, dataEntries: [], formed: undefined }
 
-function namesWith(node4: HostSeen, changed: Record<string, HostSeen> = {}): string[] {
-  const hosts = members.nodes.map(({ name }): [string, HostSeen] => [name, changed[name] ?? host(members, name)])
+function namesWith(node4: ObservedHost, changed: Record<string, ObservedHost> = {}): string[] {
+  const hosts = members.nodes.map(({ name }): [string, ObservedHost] => [name, changed[name] ?? host(members, name)])
   return newNodes(of, { hosts: new Map([...hosts, ['node4', node4]]) }).map(({ name }) => name)
 }
 
@@ -18,7 +18,7 @@ test('a node is new if etcd does not list it and its host is empty', () => {
   expect(namesWith(host(of, 'node4', empty))).toEqual(['node4'])
 })
 
-test.each<[string, HostSeen, Record<string, HostSeen>?]>([
+test.each<[string, ObservedHost, Record<string, ObservedHost>?]>([
   ['its host has data of a member', host(of, 'node4', { ...empty, dataEntries: ['member'] })],
   ['an etcd runs on its host', host(of, 'node4', { ...empty, process: host(of, 'node4').process })],
   ['its host cannot be reached', away],

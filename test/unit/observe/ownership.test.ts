@@ -2,13 +2,13 @@ import { expect, test } from 'vitest'
 import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import { dataOwnershipOf, ownershipOf, type Ownership, type Part } from '../../../src/observe/ownership.ts'
-import type { FileSeen, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedFile, ReachedHost } from '../../../src/observe/state.ts'
 import { cluster, host } from './samples.ts'
 
 const of = cluster()
 const at = layoutOf(of)
 const marked = (name: string): string => `# Managed by etcd-deploy for cluster ${name}; edits are lost.\n`
-const file = (text = ''): FileSeen => ({
+const file = (text = ''): ObservedFile => ({
   type: 'file',
   mode: 0o644,
   owner: 'root',
@@ -24,7 +24,7 @@ const unit = (path: string): string =>
 
 const ours = { kind: 'ours', cluster: of.name } as const
 
-test.each<[string, Part | 'data', (readonly [string, FileSeen])[], Ownership, Partial<ReachedHost>?]>([
+test.each<[string, Part | 'data', (readonly [string, ObservedFile])[], Ownership, Partial<ReachedHost>?]>([
   ['no unit', 'unit', [], { kind: 'absent' }],
   ['our unit', 'unit', [[at.unit, file(marked(of.name))]], ours],
   ['settings of another cluster', 'settings', [[at.env, file(marked('other'))]], { kind: 'foreign', cluster: 'other' }],

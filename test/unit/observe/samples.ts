@@ -4,8 +4,8 @@ import type { Cluster } from '../../../src/inventory/model.ts'
 import { HostSilent } from '../../../src/base/errors.ts'
 import type { MemberMetrics } from '../../../src/etcd/metrics.ts'
 import type { StatusReading } from '../../../src/features/status/reading.ts'
-import type { WireSeen } from '../../../src/observe/network/tls-endpoints.ts'
-import type { EtcdSeen, HostSeen, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedWire } from '../../../src/observe/network/tls-endpoints.ts'
+import type { ObservedEtcd, ObservedHost, ReachedHost } from '../../../src/observe/state.ts'
 import { minimal, resolved } from '../inventory/samples.ts'
 
 const now = new Date('2026-11-21T12:00:00Z')
@@ -83,9 +83,9 @@ export function host(of: Cluster, name: string, parts: Partial<ReachedHost> = {}
 export function etcd(
   of: Cluster,
   name: string,
-  parts: Partial<EtcdSeen> = {},
+  parts: Partial<ObservedEtcd> = {},
   tells: Partial<EndpointStatus> = {},
-): EtcdSeen {
+): ObservedEtcd {
   const status = endpoint(name, tells)
   return {
     healthy: true,
@@ -112,12 +112,12 @@ export function unit(parts: Partial<ReachedHost['unit']>): ReachedHost['unit'] {
   return { ...running, restarts: 0, needsReload: false, ...parts }
 }
 
-export const away: HostSeen = {
+export const away: ObservedHost = {
   kind: 'unreachable',
   error: new HostSilent({ message: 'no answer', host: 'node3', next: 'is the host up?' }),
 }
 
-export function metrics(up: Record<string, number>, parts: Partial<MemberMetrics> = {}): WireSeen {
+export function metrics(up: Record<string, number>, parts: Partial<MemberMetrics> = {}): ObservedWire {
   const notSeen = { kind: 'not-seen' as const, why: 'TLS is off' }
   const read: MemberMetrics = {
     activePeers: new Map(Object.entries(up)),
@@ -133,11 +133,11 @@ export function metrics(up: Record<string, number>, parts: Partial<MemberMetrics
 
 /** Three members without problems, except for the given changes. */
 export function reading(
-  hosts: Record<string, HostSeen> = {},
+  hosts: Record<string, ObservedHost> = {},
   parts: Partial<Omit<StatusReading, 'seen'>> = {},
 ): StatusReading {
   const of = parts.cluster ?? cluster()
-  const all = of.nodes.map(({ name }): [string, HostSeen] => [name, hosts[name] ?? host(of, name)])
+  const all = of.nodes.map(({ name }): [string, ObservedHost] => [name, hosts[name] ?? host(of, name)])
   return {
     cluster: of,
     seen: { hosts: new Map(all) },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { vacantHostProblem, vacantHosts } from '../../../src/observe/vacant-hosts.ts'
-import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from './samples.ts'
 
 const of = cluster()
@@ -9,7 +9,7 @@ const wrong = cluster({
   nodes: { node1: { address: '10.0.0.9' }, node2: { address: '10.0.0.2' }, node3: { address: '10.0.0.3' } },
 })
 
-function seen(node1: HostSeen): ObservedState {
+function seen(node1: ObservedHost): ObservedState {
   const node2 = host(of, 'node2', { etcd: etcd(of, 'node2', { members }) })
   return {
     hosts: new Map([
@@ -31,7 +31,7 @@ test('a wrong address leads to a host without a member, while the member runs el
   })
 })
 
-test.each<[string, HostSeen]>([
+test.each<[string, ObservedHost]>([
   ['the host has the data, and only its address has changed', { ...empty, dataEntries: ['member'] }],
   ['the member runs there', host(of, 'node1')],
   ['no host answers', away],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { seenOnce, textFile } from '../../../src/desired/file.ts'
+import { onceInstalled, textFile } from '../../../src/desired/file.ts'
 import { managedHeader } from '../../../src/etcd/service/unit.ts'
 import type { ReachedHost } from '../../../src/observe/state.ts'
 import { wrapperPlaces } from '../../../src/observe/wrappers.ts'
@@ -9,7 +9,9 @@ const rhel = { sudoPath: ['/sbin', '/bin', '/usr/sbin', '/usr/bin'] }
 const flatcar = { mounts: ['/', '/usr'], restricted: new Map([['/usr', 'ro' as const]]) }
 
 function having(path: string, text: string): Partial<ReachedHost> {
-  return { files: new Map([[path, seenOnce(textFile(path, text, { mode: 0o755, owner: 'root', group: 'root' }))]]) }
+  return {
+    files: new Map([[path, onceInstalled(textFile(path, text, { mode: 0o755, owner: 'root', group: 'root' }))]]),
+  }
 }
 
 test.each<[string, Partial<ReachedHost>, Record<string, unknown>, string[]]>([

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import { decideFormation } from '../../../src/preflight/bootstrap-state.ts'
-import type { FileSeen, ReachedHost, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedFile, ReachedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 import { errorsOf } from '../errors-of.ts'
 import type { Formation, Remembered } from '../../../src/desired/formation.ts'
@@ -22,7 +22,7 @@ interface Traces {
 }
 
 function traced({ token, owner = of.name, data: hasData, wasReady, clusterId, fstab = [] }: Traces): ReachedHost {
-  const files = new Map<string, FileSeen>()
+  const files = new Map<string, ObservedFile>()
   if (token !== undefined)
     files.set(at.env, file(`# Managed by etcd-deploy for cluster ${owner}; x\nETCD_INITIAL_CLUSTER_TOKEN=${token}\n`))
   const folders = hasData === true ? memberFolders : hasData === 'no WAL' ? memberFolders.slice(0, 2) : []
@@ -32,12 +32,12 @@ function traced({ token, owner = of.name, data: hasData, wasReady, clusterId, fs
   return { ...stopped(of, 'any'), dataEntries: folders.length > 0 ? ['member'] : [], files, formed, fstab }
 }
 
-function file(text?: string): FileSeen {
+function file(text?: string): ObservedFile {
   const rights = { mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0 }
   return { type: 'file', ...rights, ...(text === undefined ? {} : { text }) }
 }
 
-const memberFolder: FileSeen = {
+const memberFolder: ObservedFile = {
   type: 'directory',
   mode: 0o700,
   owner: 'etcd',

@@ -10,8 +10,8 @@ import { createPki, openPki } from '../../../src/pki/open.ts'
 import { sansOf } from '../../../src/pki/sans.ts'
 import type { PkiStore } from '../../../src/pki/store.ts'
 import { endedProblems, checkEndedMembers } from '../../../src/preflight/ended-members.ts'
-import { isSeenStopped, membersByCertificate, membersToRecord } from '../../../src/desired/recorded-members.ts'
-import type { HostSeen } from '../../../src/observe/state.ts'
+import { isObservedStopped, membersByCertificate, membersToRecord } from '../../../src/desired/recorded-members.ts'
+import type { ObservedHost } from '../../../src/observe/state.ts'
 import { leafRequest, notBefore } from '../pki/samples.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 import { errorsOf } from '../errors-of.ts'
@@ -27,7 +27,7 @@ afterEach(() => rmSync(dir, { recursive: true }))
 
 const of = cluster()
 const others = cluster({ nodes: { node1: { address: '10.0.0.7' }, node4: { address: '10.0.0.4' } } })
-const seenAs = (parts: Record<string, HostSeen>, all = of) => ({
+const seenAs = (parts: Record<string, ObservedHost>, all = of) => ({
   hosts: new Map(all.nodes.map(({ name }) => [name, parts[name] ?? host(all, name)])),
 })
 
@@ -52,7 +52,7 @@ test('lists each member of an ended cluster that may still run, with the command
 })
 
 const disabled = stopped(of, 'node1', { enabled: false })
-test.each<[string, HostSeen, boolean]>([
+test.each<[string, ObservedHost, boolean]>([
   ['stopped and disabled', disabled, true],
   ['stopped, but starts at the next boot', stopped(of, 'node1'), false],
   ['running', host(of, 'node1'), false],
@@ -60,13 +60,13 @@ test.each<[string, HostSeen, boolean]>([
 ])('a host whose member is %s', (_, on, isStopped) => {
   const [member] = of.nodes
   if (member === undefined) throw new Error('no node')
-  expect(isSeenStopped(of, seenAs({ node1: on }), member)).toBe(isStopped)
+  expect(isObservedStopped(of, seenAs({ node1: on }), member)).toBe(isStopped)
 })
 
 test('a new host with the name of the old one says nothing about the old member', () => {
   const [member] = of.nodes
   if (member === undefined) throw new Error('no node')
-  expect(isSeenStopped(others, seenAs({ node1: disabled }, others), member)).toBe(false)
+  expect(isObservedStopped(others, seenAs({ node1: disabled }, others), member)).toBe(false)
 })
 
 test.each([

@@ -3,7 +3,13 @@ import { layoutOf } from '../../../src/etcd/layout.ts'
 import type { Problem } from '../../../src/engine/problem.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { preflight } from '../../../src/preflight/hosts.ts'
-import type { FileSeen, FirewallSeen, HostSeen, OtherEtcd, ReachedHost } from '../../../src/observe/state.ts'
+import type {
+  ObservedFile,
+  ObservedFirewall,
+  ObservedHost,
+  OtherEtcd,
+  ReachedHost,
+} from '../../../src/observe/state.ts'
 import { away, cluster, host, stopped, unit } from '../observe/samples.ts'
 import { slowestClockMs } from '../../../src/observe/clock-offsets.ts'
 
@@ -25,15 +31,15 @@ function plain(name: string, parts: Partial<ReachedHost> = {}): ReachedHost {
   }
 }
 
-function file(text = '', type: FileSeen['type'] = 'file'): FileSeen {
+function file(text = '', type: ObservedFile['type'] = 'file'): ObservedFile {
   return { type, mode: 0o644, owner: 'root', group: 'root', size: text.length, modifiedS: 0, text }
 }
 
 function found(
-  node1: HostSeen,
+  node1: ObservedHost,
   { formed = false, cluster: wanted = of }: { formed?: boolean; cluster?: Cluster } = {},
 ) {
-  const hosts = new Map<string, HostSeen>([
+  const hosts = new Map<string, ObservedHost>([
     ['node1', node1],
     ['node2', plain('node2')],
     ['node3', plain('node3')],
@@ -44,7 +50,7 @@ function found(
 const now = plain('node2').clock.hostMs
 const listening = (address: string, port: number) => ({ listening: [{ address, port }] })
 const ourConfig = { ...file('', 'directory'), mode: 0o750, group: 'etcd' }
-const stateDir: [string, FileSeen] = [at.stateDir, file('', 'directory')]
+const stateDir: [string, ObservedFile] = [at.stateDir, file('', 'directory')]
 const formed = { cluster: of.name, clusterId: 'x', token: 't', formedAt: '' }
 const ours = `# Managed by etcd-deploy for cluster ${of.name}; x\n`
 
@@ -251,7 +257,7 @@ describe('up stops before any change because of', () => {
 
   test('reports an unreachable host once, without its peer port', () => {
     const peers = new Map([['node3', 'blocked' as const]])
-    const hosts = new Map<string, HostSeen>([
+    const hosts = new Map<string, ObservedHost>([
       ['node1', plain('node1', { peers })],
       ['node2', plain('node2', { peers })],
       ['node3', away],
@@ -260,7 +266,7 @@ describe('up stops before any change because of', () => {
   })
 
   test('reports a host without its address once, without its peer port', () => {
-    const hosts = new Map<string, HostSeen>([
+    const hosts = new Map<string, ObservedHost>([
       ['node1', plain('node1', { peers: new Map([['node3', 'blocked' as const]]) })],
       ['node2', plain('node2')],
       ['node3', plain('node3', { addresses: [{ address: '10.9.9.9', device: 'eth0' }] })],
@@ -272,8 +278,8 @@ describe('up stops before any change because of', () => {
   })
 
   test('shows the firewall behind a blocked port, with the command that opens it', () => {
-    const next = (firewall?: FirewallSeen): string => {
-      const hosts = new Map<string, HostSeen>([
+    const next = (firewall?: ObservedFirewall): string => {
+      const hosts = new Map<string, ObservedHost>([
         ['node1', plain('node1', { peers: new Map([['node2', 'blocked' as const]]) })],
         ['node2', plain('node2', firewall && { firewall })],
         ['node3', plain('node3')],
@@ -288,7 +294,7 @@ describe('up stops before any change because of', () => {
   })
 
   test('reports all problems of all hosts together', () => {
-    const hosts = new Map<string, HostSeen>([
+    const hosts = new Map<string, ObservedHost>([
       ['node1', plain('node1', { systemd: 200, machine: 'i686', architecture: undefined })],
       ['node2', plain('node2', listening('::', 2379))],
       ['node3', away],

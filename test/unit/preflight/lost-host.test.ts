@@ -1,19 +1,22 @@
 import { describe, expect, test } from 'vitest'
 import { DeployError, HostSilent } from '../../../src/base/errors.ts'
 import { mayBeLost, waysWithout } from '../../../src/preflight/lost-host.ts'
-import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries } from '../observe/samples.ts'
 
 const of = cluster()
 const members = memberEntries(of)
-const refused: HostSeen = { kind: 'unreachable', error: new DeployError({ host: 'node3', message: 'login failed' }) }
+const refused: ObservedHost = {
+  kind: 'unreachable',
+  error: new DeployError({ host: 'node3', message: 'login failed' }),
+}
 /** 10.0.0.3:2380 in the format of /proc/net/tcp. */
 const toNode3 = '0100000A:9C40 0300000A:094C 01'
 
 /** node1 serves, and has these connections to its peers. */
-function seen(others: Record<string, HostSeen>, peerConnections: string[] = []): ObservedState {
+function seen(others: Record<string, ObservedHost>, peerConnections: string[] = []): ObservedState {
   const node1 = host(of, 'node1', { etcd: etcd(of, 'node1', { members, peerConnections }) })
-  return { hosts: new Map<string, HostSeen>([['node1', node1], ...Object.entries(others)]) }
+  return { hosts: new Map<string, ObservedHost>([['node1', node1], ...Object.entries(others)]) }
 }
 
 const node2 = host(of, 'node2', { etcd: etcd(of, 'node2', { members }) })
@@ -75,7 +78,7 @@ test('if the quorum is lost with two hosts, the commands lead to a new cluster w
   const status = { leader: undefined }
   const alone = host(of, 'node1', { etcd: etcd(of, 'node1', { healthy: false, members: undefined }, status) })
   const state = {
-    hosts: new Map<string, HostSeen>([
+    hosts: new Map<string, ObservedHost>([
       ['node1', alone],
       ['node2', away],
       ['node3', away],

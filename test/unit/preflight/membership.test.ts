@@ -3,7 +3,7 @@ import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { membershipProblems } from '../../../src/preflight/membership.ts'
-import type { FileSeen } from '../../../src/observe/state.ts'
+import type { ObservedFile } from '../../../src/observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 import { wanted } from '../desired/samples.ts'
 import { errorsOf } from '../errors-of.ts'
@@ -66,7 +66,7 @@ test.each<[string, unknown, string]>([
   const { members } = wanted(of, { hosts: bare }, { kind: 'formed', token: 't', clusterId: 'cc' })
   const content = members.get('node2')?.env.content
   const text = content?.kind === 'bytes' ? Buffer.from(content.bytes).toString() : expect.fail()
-  const env: FileSeen = { type: 'file', mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0, text }
+  const env: ObservedFile = { type: 'file', mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0, text }
   const hosts = new Map(bare).set('node2', host(of, 'node2', { files: new Map([[layoutOf(of).env, env]]) }))
   expect(errorsOf(membershipProblems(inventory({ node2 }), { hosts })).map(({ next }) => next[0])).toEqual([line])
 })
@@ -110,8 +110,8 @@ test('another version is refused on each host that runs it', () => {
 
 test('uses the version of the installed binaries if no member runs', () => {
   const at = layoutOf(of)
-  const folder: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
-  const files = new Map<string, FileSeen>([
+  const folder: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
+  const files = new Map<string, ObservedFile>([
     [at.binarySums, { ...folder, type: 'file', text: '# etcd 3.5.30\n' }],
     ['/var/lib/etcd/member', folder],
   ])
@@ -131,7 +131,15 @@ test.each<[string, unknown, string]>([
     hosts: new Map(
       of.nodes.map(({ name }) => {
         const text = Buffer.from((members.get(name)!.env.content as { bytes: Uint8Array }).bytes).toString()
-        const env: FileSeen = { type: 'file', mode: 0o640, owner: 'root', group: 'etcd', size: 0, modifiedS: 0, text }
+        const env: ObservedFile = {
+          type: 'file',
+          mode: 0o640,
+          owner: 'root',
+          group: 'etcd',
+          size: 0,
+          modifiedS: 0,
+          text,
+        }
         return [name, { ...stopped(of, name), files: new Map([[layoutOf(of).env, env]]) }] as const
       }),
     ),

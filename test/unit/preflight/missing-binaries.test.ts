@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import type { Node } from '../../../src/inventory/model.ts'
 import { missingBinaries } from '../../../src/preflight/missing-binaries.ts'
-import type { FileSeen } from '../../../src/observe/state.ts'
+import type { ObservedFile } from '../../../src/observe/state.ts'
 import { cluster, host } from '../observe/samples.ts'
 
-const program: FileSeen = { type: 'file', mode: 0o755, owner: 'root', group: 'root', size: 1, modifiedS: 1 }
+const program: ObservedFile = { type: 'file', mode: 0o755, owner: 'root', group: 'root', size: 1, modifiedS: 1 }
 
 test.each([
   ['/usr/bin', ['etcd', 'etcdctl'], []],

@@ -7,7 +7,7 @@ import { layoutOf } from '../../../src/etcd/layout.ts'
 import { bundleOf, readCertificate } from '../../../src/pki/certificate.ts'
 import { createPki, createPkiFrom, openPki } from '../../../src/pki/open.ts'
 import type { PkiStore } from '../../../src/pki/store.ts'
-import { seenOnce, textFile } from '../../../src/desired/file.ts'
+import { onceInstalled, textFile } from '../../../src/desired/file.ts'
 import { checkPkiMatch } from '../../../src/preflight/pki-match.ts'
 import { Secret } from '../../../src/base/secret.ts'
 import { caExtensions, opensslCa } from '../pki/foreign-material.ts'
@@ -41,7 +41,7 @@ function installed(from: PkiStore, parts: Parameters<typeof host>[2] = {}) {
     textFile(at.peerCa, bundleOf(from.trust().peer), rights),
     ...(leaf === undefined ? [] : [textFile(at.serverCert, leaf, rights)]),
   ]
-  const files = new Map(texts.map((file) => [file.path, seenOnce(file)]))
+  const files = new Map(texts.map((file) => [file.path, onceInstalled(file)]))
   return { hosts: new Map([['node1', host(of, 'node1', { files, formed: undefined, ...parts })]]) }
 }
 
@@ -83,7 +83,7 @@ test('ignores a certificate of another CA on a host that trusts ours', async () 
   const [stray] = await foreign.issue([{ ...leafRequest(), name: 'node1' }])
   const { files } = host(of, 'node1', installed(store).hosts.get('node1'))
   const leaf = textFile(at.serverCert, stray?.certificate.pem ?? '', { mode: 0o640, owner: 'root', group: 'etcd' })
-  const seen = installed(store, { files: new Map([...files, [leaf.path, seenOnce(leaf)]]) })
+  const seen = installed(store, { files: new Map([...files, [leaf.path, onceInstalled(leaf)]]) })
   expect(checkPkiMatch(of, seen, store)).toEqual([])
 })
 

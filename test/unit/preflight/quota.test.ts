@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { quotaProblems } from '../../../src/preflight/quota.ts'
 import { checkQuota } from '../../../src/features/backups/restore/snapshot-fits.ts'
-import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 import { errorsOf } from '../errors-of.ts'
@@ -13,12 +13,12 @@ const withQuota = (quota?: string | number): Cluster =>
   cluster(quota === undefined ? {} : { settings: { 'quota-backend-bytes': quota } })
 
 /** All members run with `quota` and have a database of `sizeMiB`. */
-function seen(of: Cluster, sizeMiB: number, quota?: number, others: Record<string, HostSeen> = {}): ObservedState {
+function seen(of: Cluster, sizeMiB: number, quota?: number, others: Record<string, ObservedHost> = {}): ObservedState {
   const environment: Record<string, string> =
     quota === undefined ? {} : { ETCD_QUOTA_BACKEND_BYTES: String(quota * MiB) }
   return {
     hosts: new Map(
-      of.nodes.map(({ name }): [string, HostSeen] => {
+      of.nodes.map(({ name }): [string, ObservedHost] => {
         const running = { executable: '/opt/etcd/bin/etcd', upS: 90, environment }
         const told = etcd(of, name, {}, { dbSizeBytes: sizeMiB * MiB })
         return [name, others[name] ?? host(of, name, { etcd: told, process: running })]

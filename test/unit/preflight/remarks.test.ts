@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import { memberRemarks } from '../../../src/preflight/remarks.ts'
-import { seenOnce, textFile } from '../../../src/desired/file.ts'
+import { onceInstalled, textFile } from '../../../src/desired/file.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
 const at = layoutOf(of)
 const rights = { mode: 0o644, owner: 'root', group: 'root' }
-const file = (path: string, text: string) => [path, seenOnce(textFile(path, text, rights))] as const
+const file = (path: string, text: string) => [path, onceInstalled(textFile(path, text, rights))] as const
 /** The beginning of the SHA-256 of "unit\n". */
 const checksum = '8864b17444ee3d89'
 

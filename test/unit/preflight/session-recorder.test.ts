@@ -8,7 +8,7 @@ import { interpreters } from '../host/local-shell.ts'
 import { cluster } from '../observe/samples.ts'
 import { shellFile } from '../../../src/base/shell-file.ts'
 
-const seeRecorder = shellFile(import.meta.url, '../../../src/observe/probe/recorder.sh')
+const observeRecorder = shellFile(import.meta.url, '../../../src/observe/probe/recorder.sh')
 
 describe.skipIf(process.platform !== 'linux').each(interpreters)(
   'the parent processes of a script in %s',
@@ -22,7 +22,7 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)(
       copyFileSync(realpathSync('/bin/sh'), above)
       // The final colon keeps the parent shell running.
       const command = `${interpreter} -euc "$1"; :`
-      expect(execFileSync(above, ['-c', command, 'sh', seeRecorder]).toString()).toBe(found)
+      expect(execFileSync(above, ['-c', command, 'sh', observeRecorder]).toString()).toBe(found)
     })
   },
 )

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { OperationRecord } from '../../../src/engine/operation.ts'
 import { abortLine, checkUnfinished, unfinishedOperation } from '../../../src/preflight/unfinished.ts'
-import type { HostSeen } from '../../../src/observe/state.ts'
+import type { ObservedHost } from '../../../src/observe/state.ts'
 import { away, cluster, host } from '../observe/samples.ts'
 import { withoutMember } from '../../../src/features/members/without-member.ts'
 
@@ -102,7 +102,7 @@ test('uses the record of the controller, or else that of any host', () => {
 test('if no host has the record any more, another controller has finished the operation', () => {
   const of = cluster()
   const [one, two] = [host(of, 'node1'), host(of, 'node2')]
-  const seen = (...hosts: HostSeen[]) => ({ hosts: new Map(hosts.map((on, index) => [`node${index + 1}`, on])) })
+  const seen = (...hosts: ObservedHost[]) => ({ hosts: new Map(hosts.map((on, index) => [`node${index + 1}`, on])) })
   const placed = { ...record, onHosts: true as const }
   expect(unfinishedOperation(seen(one, two), placed)).toBeUndefined()
   // The operation may have just started, or another host may still have its record.

@@ -5,7 +5,7 @@ import tlsEnable from '../../../playbooks/tls-enable.ts'
 import up from '../../../playbooks/up.ts'
 import { askBeforeOlderFiles } from '../../../src/session/ask-before-older-files.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
-import { seenOnce, textFile } from '../../../src/desired/file.ts'
+import { onceInstalled, textFile } from '../../../src/desired/file.ts'
 import type { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { cluster, host } from '../observe/samples.ts'
 
@@ -32,7 +32,7 @@ async function asked({ stages = up.stages, revision = 999, on, answer = true, pu
   const ask = { confirm } as unknown as Parameters<typeof askBeforeOlderFiles>[2]['ask']
   askBeforeOlderFiles(provider, stages, { cluster: of, ask, emit: () => {}, on: on === undefined ? on : new Set([on]) })
   const text = `# Written by etcd-deploy 9.1.0, revision ${revision}.\n`
-  const file = seenOnce(textFile(env, text, { mode: 0o640, owner: 'root', group: 'etcd' }))
+  const file = onceInstalled(textFile(env, text, { mode: 0o640, owner: 'root', group: 'etcd' }))
   const seen = { hosts: new Map([['node2', host(of, 'node2', { files: new Map([[env, file]]) })]]) }
   const failure = await provider.prepare(seen, { purpose }).catch((error: unknown) => error)
   if (failure === undefined) await provider.prepare(seen, { purpose: 'apply' })

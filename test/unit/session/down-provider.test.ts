@@ -1,18 +1,21 @@
 import { expect, test } from 'vitest'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import { downProvider } from '../../../src/features/cluster/down/provider.ts'
-import type { FileSeen, HostSeen, OtherEtcd, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedFile, ObservedHost, OtherEtcd, ReachedHost } from '../../../src/observe/state.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster()
 const at = layoutOf(of)
 
-const file: FileSeen = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 0, modifiedS: 0, text: '' }
-const ours: [string, FileSeen] = [at.unit, { ...file, text: `# Managed by etcd-deploy for cluster ${of.name}; x\n` }]
-const data: [string, FileSeen] = ['/var/lib/etcd/member', { ...file, type: 'directory' }]
+const file: ObservedFile = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 0, modifiedS: 0, text: '' }
+const ours: [string, ObservedFile] = [
+  at.unit,
+  { ...file, text: `# Managed by etcd-deploy for cluster ${of.name}; x\n` },
+]
+const data: [string, ObservedFile] = ['/var/lib/etcd/member', { ...file, type: 'directory' }]
 
-function found(node1: HostSeen) {
-  const others = ['node2', 'node3'].map((name): [string, HostSeen] => [name, host(of, name)])
+function found(node1: ObservedHost) {
+  const others = ['node2', 'node3'].map((name): [string, ObservedHost] => [name, host(of, name)])
   const problems = downProvider(of).check({ hosts: new Map([['node1', node1], ...others]) })
   return problems.map(({ error }) => [error.host, error.exitCode, error.message])
 }
@@ -44,7 +47,7 @@ test('down only warns of an unreachable host that is listed in --without', () =>
 
 test('down refuses data that nothing assigns to this cluster', () => {
   // The settings may belong to another running service with the same cluster name.
-  const settings: [string, FileSeen] = [
+  const settings: [string, ObservedFile] = [
     at.env,
     { ...file, text: `# Managed by etcd-deploy for cluster ${of.name}; x\n` },
   ]
@@ -72,7 +75,7 @@ test('down refuses data that another etcd uses, but accepts another etcd on the 
 })
 
 test('down refuses settings of another cluster, which may use them', () => {
-  const env: [string, FileSeen] = [at.env, { ...file, text: '# Managed by etcd-deploy for cluster events; x\n' }]
+  const env: [string, ObservedFile] = [at.env, { ...file, text: '# Managed by etcd-deploy for cluster events; x\n' }]
   const [problem] = found({ ...stopped(of, 'node1'), formed: undefined, files: new Map([env]) })
   expect(problem).toEqual(['node1', 3, '/etc/etcd holds the settings of cluster events, not of prod'])
 })

@@ -6,7 +6,7 @@ import type { Cluster } from '../../../src/inventory/model.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import { readCertificates, signedBy } from '../../../src/pki/certificate.ts'
 import { createPki, openPki } from '../../../src/pki/open.ts'
-import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import type { ProviderOptions } from '../../../src/session/cluster-change.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
@@ -30,8 +30,8 @@ const whole = new Map(
 )
 const space = new Map([['/var/lib/etcd', { freeKiB: 99_999_999, fileSystem: 'ext2/ext3' }]])
 
-function seen(members = memberEntries(of), hosts: Record<string, HostSeen> = {}): ObservedState {
-  const all = of.nodes.map(({ name }): [string, HostSeen] => [
+function seen(members = memberEntries(of), hosts: Record<string, ObservedHost> = {}): ObservedState {
+  const all = of.nodes.map(({ name }): [string, ObservedHost] => [
     name,
     hosts[name] ??
       host(of, name, { etcd: etcd(of, name, { members }), files: whole, addresses: addresses(name), space }),

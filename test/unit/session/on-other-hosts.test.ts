@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { createPki } from '../../../src/pki/open.ts'
-import type { FileSeen, HostSeen, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
 import type { ProviderOptions } from '../../../src/session/cluster-change.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
@@ -22,8 +22,8 @@ const whole = new Map(
 )
 const space = new Map([['/var/lib/etcd', { freeKiB: 99_999_999, fileSystem: 'ext2/ext3' }]])
 
-function seen(hosts: Record<string, HostSeen>): ObservedState {
-  const all = of.nodes.map(({ name, peer }): [string, HostSeen] => [
+function seen(hosts: Record<string, ObservedHost>): ObservedState {
+  const all = of.nodes.map(({ name, peer }): [string, ObservedHost] => [
     name,
     hosts[name] ?? host(of, name, { files: whole, addresses: [{ address: peer.address, device: 'eth0' }], space }),
   ])
@@ -49,7 +49,7 @@ const full = host(of, 'node3', {
   space: new Map([['/var/lib/etcd', { freeKiB: 1, fileSystem: 'ext2/ext3' }]]),
 })
 
-test.each<[string, HostSeen]>([
+test.each<[string, ObservedHost]>([
   ['unreachable', away],
   ['stopped because its disk is full', full],
 ])('with --on, another host that is %s refuses nothing', async (_, node3) => {
@@ -76,15 +76,15 @@ test('a restart of a reinstalled host is refused, and leads to up', async () => 
 
 test('a foreign etcdctl refuses up, but no restart, which installs none', async () => {
   const plain = seen({}).hosts.get('node3') as ReachedHost
-  const etcdctl: FileSeen = { type: 'file', mode: 0o755, owner: 'root', group: 'root', size: 1, modifiedS: 1 }
-  const files = new Map<string, FileSeen>([...whole, ['/usr/local/bin/etcdctl', etcdctl]])
+  const etcdctl: ObservedFile = { type: 'file', mode: 0o755, owner: 'root', group: 'root', size: 1, modifiedS: 1 }
+  const files = new Map<string, ObservedFile>([...whole, ['/usr/local/bin/etcdctl', etcdctl]])
   const now = seen({ node3: { ...plain, files } })
   expect(await refusals(now, { may: 'restart' })).toEqual([])
   expect(await refusals(now, { may: 'form' })).toHaveLength(1)
 })
 
 test('with --on, members with data can be started although another one has lost its data', async () => {
-  const reinstalled = (name: string): HostSeen => ({
+  const reinstalled = (name: string): ObservedHost => ({
     ...stopped(of, name, { loaded: false }),
     files: whole,
     formed: undefined,
@@ -100,7 +100,7 @@ test('with --on, members with data can be started although another one has lost 
 
 test('with --on, the advice about a host without data comes from the member list of the others', async () => {
   const others = memberEntries(of).filter(({ name }) => name !== 'node3')
-  const member = (name: string): HostSeen =>
+  const member = (name: string): ObservedHost =>
     host(of, name, { files: whole, space, etcd: etcd(of, name, { members: others }) })
   const now = seen({
     node1: member('node1'),

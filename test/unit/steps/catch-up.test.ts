@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { failIfFull } from '../../../src/features/cluster/start.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
-import type { FileSeen, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedFile, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
 import { reclaimedMark } from '../../../src/observe/stored-database.ts'
 import { guard } from '../../../src/preflight/quorum/restart.ts'
 import { writtenQuotaProblems } from '../../../src/preflight/quota.ts'
@@ -12,7 +12,7 @@ import { cluster, etcd, host, reading } from '../observe/samples.ts'
 
 const MiB = 2 ** 20
 const of = cluster()
-const file = (more: Partial<FileSeen>): FileSeen => more as FileSeen
+const file = (more: Partial<ObservedFile>): ObservedFile => more as ObservedFile
 const clock = (hostS: number) => ({ hostMs: 1000 * hostS, earliestMs: 0, latestMs: 0 })
 
 /** Its file was last written 100 s ago, by a clock that is far behind the others. */

@@ -6,13 +6,13 @@ import { checkForeignTraces } from '../../../src/observe/foreign-traces.ts'
 import { decideFormation } from '../../../src/preflight/bootstrap-state.ts'
 import { checkHostIsOurs } from '../../../src/preflight/data/foreign.ts'
 import { preflight } from '../../../src/preflight/hosts.ts'
-import type { FileSeen, ReachedHost, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedFile, ReachedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'
 import { errorsOf } from '../errors-of.ts'
 import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 const names = ['node1', 'node2', 'node3']
-const directory: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
+const directory: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
 const pki = { clusterId: 'cc', token: 'pki' }
 
 /** Members that were created with the inventory `of`. Their data is in the directories of `data`. */
@@ -20,7 +20,7 @@ function deployed(of: Cluster, { runs = true, data: given }: { runs?: boolean; d
   const at = layoutOf(of)
   const hosts = of.nodes.map((node): [string, ReachedHost] => {
     const data = given ?? clusterOn(of, node).paths
-    const files = new Map<string, FileSeen>(
+    const files = new Map<string, ObservedFile>(
       ['', '/snap', ...(data.wal === undefined ? ['/wal'] : [])].map((below) => [
         `${data.data}/member${below}`,
         directory,
@@ -142,8 +142,8 @@ describe('paths of a formed cluster were edited in the inventory', () => {
 describe('another unit uses the settings of a member that is stopped', () => {
   const of = cluster()
   const at = layoutOf(of)
-  const settings: FileSeen = { ...directory, type: 'file', text: managedHeader(of) }
-  const messages = (unit: readonly [string, FileSeen][]) => {
+  const settings: ObservedFile = { ...directory, type: 'file', text: managedHeader(of) }
+  const messages = (unit: readonly [string, ObservedFile][]) => {
     const formerUnit = '/etc/systemd/system/etcd-backup.service'
     const on = { ...stopped(of, 'node1'), formerUnit, files: new Map([[at.env, settings], ...unit]) }
     return errorsOf(checkForeignTraces(of, 'node1', on)).map(({ message }) => message)

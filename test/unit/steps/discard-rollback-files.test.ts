@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import { discardRollbackFiles } from '../../../src/steps/discard-rollback-files.ts'
-import type { FileSeen, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedFile, ReachedHost } from '../../../src/observe/state.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 
@@ -59,7 +59,7 @@ function process(environment: Record<string, string>): NonNullable<ReachedHost['
   return { executable: '', upS: 9, environment }
 }
 
-function file(text?: string): FileSeen {
+function file(text?: string): ObservedFile {
   const rights = { mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0 }
   return text === undefined ? { type: 'directory', ...rights } : { type: 'file', ...rights, text }
 }

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { giveData } from '../../../src/steps/directories.ts'
-import { reached, type FileSeen, type ReachedHost } from '../../../src/observe/state.ts'
+import { reached, type ObservedFile, type ReachedHost } from '../../../src/observe/state.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster({ paths: { wal: '/wal' } })
 
 function withOwner(on: ReachedHost, owner: string): ReachedHost {
-  const directory: FileSeen = { type: 'directory', mode: 0o700, owner, group: 'etcd', size: 0, modifiedS: 0 }
+  const directory: ObservedFile = { type: 'directory', mode: 0o700, owner, group: 'etcd', size: 0, modifiedS: 0 }
   return { ...on, files: new Map([['/var/lib/etcd/member', directory]]) }
 }
 

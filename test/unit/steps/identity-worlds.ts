@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
-import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, stopped } from '../observe/samples.ts'
 
 /** One host of a real cluster, at 10.0.0.N. */
@@ -89,7 +89,7 @@ export function inventoryOf({ nodes }: World): Cluster {
 export function observed(world: World): ObservedState {
   const of = inventoryOf(world)
   const members = world.isListed ? entriesOf(world) : undefined
-  const seenAt = (index: number, node: string): HostSeen => {
+  const seenAt = (index: number, node: string): ObservedHost => {
     const real = world.hosts[index]
     if (real === undefined || real.state === 'away') return away
     const process = { executable: '/opt/etcd/bin/etcd', upS: 90, environment: { ETCD_NAME: real.name } }

@@ -9,7 +9,7 @@ import type { DesiredState } from '../../../src/desired/state.ts'
 import { allWaves } from '../../../src/engine/plan.ts'
 import { withoutNode } from '../../../src/inventory/without-node.ts'
 import { hostProbe } from '../../../src/observe/probe/host.ts'
-import type { FileSeen, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
+import type { ObservedFile, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
 import { stage, type Playbook } from '../../../src/steps/playbook.ts'
 import { wanted } from '../desired/samples.ts'
 import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
@@ -27,7 +27,7 @@ const of = cluster({
 })
 const node3 = of.nodes[2]!
 const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
-const folder: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
+const folder: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
 
 const blank = all((name) => ({
   ...stopped(of, name),

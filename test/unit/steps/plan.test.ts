@@ -5,10 +5,10 @@ import restart from '../../../playbooks/restart.ts'
 import { allWaves } from '../../../src/engine/plan.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
-import { seenOnce } from '../../../src/desired/file.ts'
+import { onceInstalled } from '../../../src/desired/file.ts'
 import { guard } from '../../../src/preflight/quorum/restart.ts'
 import { isHealthy } from '../../../src/observe/members.ts'
-import { runsAsWanted } from '../../../src/desired/compare-process.ts'
+import { runsAsDesired } from '../../../src/desired/compare-process.ts'
 import { reached, withFiles, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
 import { wanted } from '../desired/samples.ts'
@@ -133,7 +133,7 @@ describe('plan of up', () => {
     const hosts = new Map(
       [...wanted(before, serving, bootstrap).members].map(([name, { env }]) => {
         const on = reached(serving, name)!
-        return [name, { ...on, formed: undefined, files: withFiles(on, [[env.path, seenOnce(env)]]) }] as const
+        return [name, { ...on, formed: undefined, files: withFiles(on, [[env.path, onceInstalled(env)]]) }] as const
       }),
     )
     const at = layoutOf(before)
@@ -325,7 +325,7 @@ describe('from any mixture of states', () => {
         for (const { name } of next.nodes) {
           const [on, member] = [reached(end, name), want.members.get(name)]
           expect(isHealthy(on)).toBe(true)
-          expect(on?.process && member && runsAsWanted(on.process, member)).toBe(true)
+          expect(on?.process && member && runsAsDesired(on.process, member)).toBe(true)
         }
       }),
       { numRuns: 150 },

@@ -17,10 +17,10 @@ import { leaverNamed } from '../../../src/features/members/removed-member.ts'
 import { leavingProblems } from '../../../src/features/members/removal-checks.ts'
 import { checkNewMember } from '../../../src/features/members/add.ts'
 import { checkQuorumToReplace } from '../../../src/preflight/quorum/members.ts'
-import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import type { StageTarget } from '../../../src/desired/state.ts'
 import { enablingTls } from '../../../src/features/certificates/tls-enable/tls-stages.ts'
-import { ofSize, seenIn, type Mixture } from './quorum-states.ts'
+import { ofSize, observedIn, type Mixture } from './quorum-states.ts'
 import type { Case } from './quorum-walk.ts'
 
 const changed = { settings: { 'heartbeat-interval': '200ms' } }
@@ -29,7 +29,7 @@ const sizeOf = ({ members }: Mixture): number => members.length
 function plain(playbook: Playbook, parts: Record<string, unknown> = {}) {
   return (mixture: Mixture): Case => {
     const inventory = ofSize(sizeOf(mixture), parts)
-    return { playbook, inventory, from: seenIn(ofSize(sizeOf(mixture), { ...parts, settings: {} }), mixture) }
+    return { playbook, inventory, from: observedIn(ofSize(sizeOf(mixture), { ...parts, settings: {} }), mixture) }
   }
 }
 
@@ -57,7 +57,7 @@ export const cases: Record<string, (mixture: Mixture) => Case> = {
   upgrade: (mixture) => {
     const { inventory, from, playbook } = plain(upgrade({ past: 1000n }), { version: '3.7.3' })(mixture)
     const asked = { snapshotIndex: 0n, waiting: '3.7.3', installed: '3.6.16', freeKiB: Infinity }
-    const hosts = [...from.hosts].map(([name, on]): [string, HostSeen] => [
+    const hosts = [...from.hosts].map(([name, on]): [string, ObservedHost] => [
       name,
       on.kind === 'reached' ? { ...on, upgrade: asked } : on,
     ])
@@ -68,12 +68,12 @@ export const cases: Record<string, (mixture: Mixture) => Case> = {
     const inventory = ofSize(sizeOf(mixture))
     const made = moves(inventory)
     const at = (target: StageTarget | undefined) => changingAddresses(made).clusterAt(inventory, target)
-    return { playbook: changeIp, inventory, from: seenIn(inventory, mixture), at }
+    return { playbook: changeIp, inventory, from: observedIn(inventory, mixture), at }
   },
   'tls enable': (mixture) => {
     const inventory = ofSize(sizeOf(mixture), { tls: { mode: 'mutual' } })
     const at = (target: StageTarget | undefined) => enablingTls.clusterAt(inventory, target)
-    return { playbook: tlsEnable, inventory, from: seenIn(ofSize(sizeOf(mixture)), mixture), at }
+    return { playbook: tlsEnable, inventory, from: observedIn(ofSize(sizeOf(mixture)), mixture), at }
   },
 }
 
@@ -81,7 +81,7 @@ export const cases: Record<string, (mixture: Mixture) => Case> = {
 export function adds(version: string) {
   return (mixture: Mixture): Case | 'refused' => {
     const inventory = ofSize(sizeOf(mixture), { version })
-    const from = seenIn(inventory, mixture)
+    const from = observedIn(inventory, mixture)
     const joins = `node${sizeOf(mixture)}`
     if (isAway(from, joins) || checkNewMember(inventory, joins, from).length > 0) return 'refused'
     return { playbook: memberAdd, inventory, from, joins }
@@ -95,7 +95,7 @@ function isAway(seen: ObservedState, name: string): boolean {
 
 export function replaces(mixture: Mixture): Case | 'refused' {
   const inventory = ofSize(sizeOf(mixture))
-  const from = seenIn(inventory, mixture)
+  const from = observedIn(inventory, mixture)
   const joins = `node${sizeOf(mixture)}`
   if (isAway(from, joins) || checkQuorumToReplace(inventory, joins, from).length > 0) return 'refused'
   return { playbook: memberReplace({ id: `id-${joins}` }), inventory, from, joins }
@@ -104,7 +104,7 @@ export function replaces(mixture: Mixture): Case | 'refused' {
 /** `member remove` for the last node, which may be in any state, also unreachable. */
 export function removes(mixture: Mixture): Case | 'refused' {
   const whole = ofSize(sizeOf(mixture))
-  const from = seenIn(whole, mixture)
+  const from = observedIn(whole, mixture)
   const name = `node${sizeOf(mixture)}`
   const removed = leaverNamed(whole, name, from, undefined)
   if (removed === undefined || leavingProblems(whole, removed, from).some(({ warning }) => warning !== true))

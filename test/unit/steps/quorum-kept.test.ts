@@ -4,7 +4,7 @@ import { nextWave } from '../../../src/engine/plan.ts'
 import { leaveCluster } from '../../../src/features/members/remove-steps.ts'
 import { withHost, type ObservedState } from '../../../src/observe/state.ts'
 import { adds, cases, removes, replaces } from './quorum-cases.ts'
-import { formed, mixtures, ofSize, seenIn, type Mixture } from './quorum-states.ts'
+import { formed, mixtures, ofSize, observedIn, type Mixture } from './quorum-states.ts'
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
 import { wanted } from '../desired/samples.ts'
 
@@ -90,7 +90,7 @@ describe('the properties can fail', () => {
 
   test('a removal that loses the quorum is found', () => {
     const of = ofSize(3)
-    const from = seenIn(of, { ...all(3), members: ['healthy', 'stopped', 'healthy'] })
+    const from = observedIn(of, { ...all(3), members: ['healthy', 'stopped', 'healthy'] })
     const want = { ...wanted(of, from, formed), leaves: { name: 'node3', id: 'id-node3' } }
     expect(harmOf(from, nextWave([leaveCluster], want, from))).toMatch(/1 healthy of 2$/)
   })
@@ -108,10 +108,10 @@ describe('the properties can fail', () => {
           withHost(seen, host, (on) => ({ ...on, process: on.process && { ...on.process } })),
       }),
     ]
-    const healthy = seenIn(of, all(3))
+    const healthy = observedIn(of, all(3))
     expect(harmOf(healthy, [change('node1')])).toBeUndefined()
     expect(harmOf(healthy, [change('node1'), change('node2')])).toMatch(/1 healthy of 3 left/)
-    const oneDown = seenIn(of, { ...all(3), members: ['healthy', 'healthy', 'stopped'] })
+    const oneDown = observedIn(of, { ...all(3), members: ['healthy', 'healthy', 'stopped'] })
     expect(harmOf(oneDown, [change('node1')])).toMatch(/1 healthy of 3 left/)
     expect(harmOf(oneDown, [change('node3')])).toBeUndefined()
   })

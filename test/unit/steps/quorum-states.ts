@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
 import { clientUrls, peerUrl } from '../../../src/etcd/urls.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
-import type { HostSeen, ObservedState } from '../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
 import { wanted } from '../desired/samples.ts'
 
@@ -48,7 +48,7 @@ export function ofSize(size: number, parts: Record<string, unknown> = {}): Clust
 export const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
 
 /** The observed state of members that run with the inventory `of`. Members that differ have an additional variable. */
-export function seenIn(of: Cluster, { members, differ, leader }: Mixture): ObservedState {
+export function observedIn(of: Cluster, { members, differ, leader }: Mixture): ObservedState {
   const idOf = (name: string): string => `id-${name}`
   const list = of.nodes.flatMap((node, index): MemberEntry[] => {
     const state = members[index]
@@ -61,7 +61,7 @@ export function seenIn(of: Cluster, { members, differ, leader }: Mixture): Obser
   const leads = healthy[leader % Math.max(1, healthy.length)]
   const bare: ObservedState = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
   const runs = wanted(of, bare, formed)
-  const hosts = of.nodes.map(({ name }, index): [string, HostSeen] => {
+  const hosts = of.nodes.map(({ name }, index): [string, ObservedHost] => {
     const more = differ[index] === true ? { ETCD_FORMER: 'yes', DEPLOYED_TRUST: 'former' } : {}
     const environment = { ...runs.members.get(name)?.environment, ...more }
     const process = { executable: '/opt/etcd/bin/etcd', upS: 90, environment }
@@ -69,7 +69,7 @@ export function seenIn(of: Cluster, { members, differ, leader }: Mixture): Obser
     const answers = (parts: object, more: object = {}) => ({
       etcd: etcd(of, name, { members: list, ...parts }, { ...ids, ...more }),
     })
-    const as: Record<MemberState, () => HostSeen> = {
+    const as: Record<MemberState, () => ObservedHost> = {
       healthy: () => host(of, name, { process, ...answers({}) }),
       stopped: () => stopped(of, name),
       starting: () => host(of, name, { process, unit: unit({ active: 'activating' }), etcd: undefined }),

@@ -6,7 +6,7 @@ import stop from '../../../playbooks/stop.ts'
 import { allWaves } from '../../../src/engine/plan.ts'
 import type { OperationRecord } from '../../../src/engine/operation.ts'
 import { checkStartQuorum } from '../../../src/preflight/quorum/start.ts'
-import { reached, type HostSeen, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
+import { reached, type ObservedHost, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
 import { arithmeticOfAll, stopInTurn } from '../../../src/steps/stop.ts'
 import { stopProvider } from '../../../src/features/cluster/stop.ts'
 import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
@@ -18,7 +18,7 @@ const of = cluster()
 const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
 
 /** All members are healthy and node1 is the leader, except for the given `others`. */
-function seen(others: Record<string, HostSeen> = {}): ObservedState {
+function seen(others: Record<string, ObservedHost> = {}): ObservedState {
   return { hosts: new Map(of.nodes.map(({ name }) => [name, others[name] ?? host(of, name)])) }
 }
 

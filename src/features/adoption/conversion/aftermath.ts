@@ -7,7 +7,7 @@ import { holdPackages, renewApiserverClient } from './offers.ts'
 import { caKeyOf } from '../../../observe/found/access.ts'
 
 /** After a conversion: what could still destroy the cluster, what its clients need, and where copies of the CA's key are. */
-export async function tellAfterwards(
+export async function reportAftermath(
   session: Session,
   etcds: ReadonlyMap<NodeName, FoundEtcd>,
   seen: ObservedState,

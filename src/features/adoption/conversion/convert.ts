@@ -5,7 +5,7 @@ import { layoutOf } from '../../../etcd/layout.ts'
 import { starterText } from '../../../etcd/found-member.ts'
 import type { NodeName } from '../../../inventory/model.ts'
 import { revocationsOf } from '../../../observe/found/admission.ts'
-import { tellV2Keys } from '../../../observe/v2-keys.ts'
+import { warnOfV2Keys } from '../../../observe/v2-keys.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { findEtcd } from '../../../session/found/find-etcd.ts'
@@ -14,14 +14,14 @@ import { reached, reachedHosts, type ObservedState } from '../../../observe/stat
 import type { KeyPair } from '../../../pki/ca.ts'
 import { readForeignCa } from '../../../pki/read-foreign-ca.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../../session/confirm.ts'
-import { seeMembers } from '../../../session/found/observe-members.ts'
+import { observeMembers } from '../../../session/found/observe-members.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
 import { namedInventory } from '../../../session/options.ts'
 import { checkSameData } from '../../../session/same-data.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import { withSession, type Session } from '../../../session/session.ts'
-import { tellAfterwards } from './aftermath.ts'
+import { reportAftermath } from './aftermath.ts'
 import { foundCa, importCertificates } from './import-certificates.ts'
 import { askForConsent, withAccepted, type ConsentOptions } from '../differences/consent.ts'
 import { accessOption, compareMembers, futurePki } from '../differences/differences.ts'
@@ -50,11 +50,11 @@ export function convert(options: ConvertOptions): Promise<ExitCode> {
       name: operationName,
       cancellation: { undo: () => Promise.resolve() },
       observe: async () => {
-        let read = await seeMembers(session)
+        let read = await observeMembers(session)
         if (asksForUser(read.seen)) {
           const annotated = { ...session, cluster: read.cluster }
           const etcds = await foundEtcds(annotated, [...read.seen.hosts.keys()])
-          if (await installRootCertificate(annotated, etcds, read.seen)) read = await seeMembers(session)
+          if (await installRootCertificate(annotated, etcds, read.seen)) read = await observeMembers(session)
         }
         cluster = read.cluster
         return read.seen
@@ -113,7 +113,7 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
     ask: async () => {
       if (pairs.length > 0) await askForConsent(session, differences, options, finish)
       if (own !== undefined) return
-      tellV2Keys(session, seen)
+      warnOfV2Keys(session, seen)
       for (const message of hostNotes(etcds)) emit({ type: 'note', message })
       const key = given === undefined ? ca?.at : undefined
       const copies =
@@ -142,7 +142,7 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
       const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
       return runStages(accepted, playbook.stages, options, { ...adopting, ...about })
     },
-    report: async (after, outcome) => tellAfterwards(after, etcds, outcome.seen, options.json !== true),
+    report: async (after, outcome) => reportAftermath(after, etcds, outcome.seen, options.json !== true),
   }
 }
 

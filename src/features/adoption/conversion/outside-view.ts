@@ -1,4 +1,4 @@
-import { textFile, type FileWant } from '../../../desired/file.ts'
+import { textFile, type DesiredFile } from '../../../desired/file.ts'
 import type { FoundMember } from '../../../etcd/found-member.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { isWildcard, listenClientUrls, listenPeerUrls, placeIn, placeText } from '../../../etcd/urls.ts'
@@ -13,7 +13,7 @@ export interface OutsideDifference {
 }
 
 /** Tells outside-view.sh what to compare. The file stays on the host, so that a resumed conversion compares the same. */
-export function checksFile(cluster: Cluster, node: Node, found: FoundMember): FileWant {
+export function checksFile(cluster: Cluster, node: Node, found: FoundMember): DesiredFile {
   const { adoptedDir, adminDir } = layoutOf(cluster)
   const planned = {
     client: listenClientUrls(cluster, node),

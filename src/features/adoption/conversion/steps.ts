@@ -3,7 +3,7 @@ import { starterText, type Starter } from '../../../etcd/found-member.ts'
 import { peerUrl } from '../../../etcd/urls.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
-import { textFile, type FileWant } from '../../../desired/file.ts'
+import { textFile, type DesiredFile } from '../../../desired/file.ts'
 import { startFiles, type DesiredState, type EtcdChange, type EtcdStep } from '../../../desired/state.ts'
 import type { ErrorFacts } from '../../../base/errors.ts'
 import { withHost, type ReachedHost } from '../../../observe/state.ts'
@@ -56,7 +56,7 @@ function previousTool(cluster: Cluster, node: Node, starter: Starter, on: Reache
   return [starter.kind, name, layoutOf(cluster).stateDir, paths.data, log, `${service.user}:${service.group}`]
 }
 
-function adoptedFile(cluster: Cluster, node: Node, on: ReachedHost): FileWant {
+function adoptedFile(cluster: Cluster, node: Node, on: ReachedHost): DesiredFile {
   const { found, etcd } = on
   const adopted: Adopted = {
     starter: found?.starter ?? { kind: 'unknown' },

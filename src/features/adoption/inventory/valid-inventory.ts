@@ -1,4 +1,4 @@
-import type { Problem } from '../../../inventory/describe.ts'
+import type { InventoryProblem } from '../../../inventory/describe.ts'
 import { examineInventory } from '../../../inventory/resolve.ts'
 import type { Examined } from '../../../inventory/resolve.ts'
 import type { Raw } from '../../../session/inventory/answers.ts'
@@ -18,7 +18,7 @@ export function validInventory(found: Raw, file: string): { raw: Raw; examined: 
   }
 }
 
-function remove(raw: Raw, path: Problem['path']): boolean {
+function remove(raw: Raw, path: InventoryProblem['path']): boolean {
   const keys = path.map(String)
   const [top = '', node = '', key = ''] = keys
   if (top === 'version' && raw['version'] !== oldestRelease) return Reflect.set(raw, 'version', oldestRelease)

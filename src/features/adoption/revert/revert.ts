@@ -5,7 +5,7 @@ import { stage } from '../../../steps/playbook.ts'
 import { peerUrl } from '../../../etcd/urls.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { turnOf } from '../../../observe/members.ts'
-import { seeMembers } from '../../../session/found/observe-members.ts'
+import { observeMembers } from '../../../session/found/observe-members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
@@ -27,7 +27,7 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
   return withSession({ command: 'adopt --revert' }, options, async (session) => {
     const { cluster, ask, emit } = session
     const named = narrowed(cluster, names, '--revert')
-    const { seen } = await seeMembers(session)
+    const { seen } = await observeMembers(session)
     const runsAsBefore = (name: string): boolean => {
       const host = reached(seen, name)
       return host?.found !== undefined && readAdopted(cluster, host) === undefined
@@ -61,7 +61,7 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
       .toSorted(([, one], [, other]) => turnOf(one) - turnOf(other))
     for (const [name] of turns) {
       // Members that were returned before count for the quorum, too.
-      const now = await seeMembers(session)
+      const now = await observeMembers(session)
       const about = { ...adopting, isCertain: true, operation: 'adopt' } as const
       await runStages({ ...session, cluster: now.cluster, on: new Set([name]) }, stages, options, about)
     }

@@ -13,15 +13,15 @@ export const jobFiles: FeatureFiles = {
     const tests = cluster.backup?.testS !== undefined
     const secrets = Object.entries(cluster.backup?.secrets ?? {})
     return [
-      { kind: 'script', path: at.job, mode: 0o700, isWanted: saves, text: backupJob },
-      { kind: 'text', path: at.settings, mode: 0o600, isWanted: saves, text: backupSettings },
+      { kind: 'script', path: at.job, mode: 0o700, isDesired: saves, text: backupJob },
+      { kind: 'text', path: at.settings, mode: 0o600, isDesired: saves, text: backupSettings },
       ...secrets.map(([name, source]): FeatureFile => ({ kind: 'secret', path: `${at.secrets}/${name}`, source })),
-      { kind: 'text', path: at.service, mode: 0o644, isWanted: saves, text: backupService },
-      { kind: 'text', path: at.timer, mode: 0o644, isWanted: saves, text: backupTimer },
+      { kind: 'text', path: at.service, mode: 0o644, isDesired: saves, text: backupService },
+      { kind: 'text', path: at.timer, mode: 0o644, isDesired: saves, text: backupTimer },
       { kind: 'link', path: enabledBy(at.timer) },
-      { kind: 'script', path: at.test, mode: 0o700, isWanted: tests, text: restoreTest },
-      { kind: 'text', path: at.testService, mode: 0o644, isWanted: tests, text: testService },
-      { kind: 'text', path: at.testTimer, mode: 0o644, isWanted: tests, text: testTimer },
+      { kind: 'script', path: at.test, mode: 0o700, isDesired: tests, text: restoreTest },
+      { kind: 'text', path: at.testService, mode: 0o644, isDesired: tests, text: testService },
+      { kind: 'text', path: at.testTimer, mode: 0o644, isDesired: tests, text: testTimer },
       { kind: 'link', path: enabledBy(at.testTimer) },
     ]
   },

@@ -1,7 +1,7 @@
-import { differing, putFiles, type FileWant } from '../../../desired/file.ts'
+import { differing, putFiles, type DesiredFile } from '../../../desired/file.ts'
 import type { EtcdStep } from '../../../desired/state.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { reachedHosts, withHost, type FileSeen, type ReachedHost } from '../../../observe/state.ts'
+import { reachedHosts, withHost, type ObservedFile, type ReachedHost } from '../../../observe/state.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { hostChange, without, type HostChange } from '../../../steps/host-change.ts'
 import { pathsOf } from '../../../etcd/feature-files.ts'
@@ -39,7 +39,7 @@ export const backupTimers: EtcdStep = {
     }),
 }
 
-const link: FileSeen = { type: 'link', mode: 0o777, owner: 'root', group: 'root', size: 0, modifiedS: 0 }
+const link: ObservedFile = { type: 'link', mode: 0o777, owner: 'root', group: 'root', size: 0, modifiedS: 0 }
 
 const install = shellFile(import.meta.url, './install-timers.sh')
 
@@ -56,7 +56,7 @@ export const removeBackupTimer: EtcdStep = {
 function removal(
   cluster: Cluster,
   on: ReachedHost,
-  wanted: readonly FileWant[],
+  wanted: readonly DesiredFile[],
   keepsSecrets = false,
 ): HostChange | undefined {
   const at = jobLayoutOf(cluster)

@@ -31,7 +31,7 @@ export async function checkRestore(
   purpose: 'restore' | 'test' = 'restore',
 ): Promise<Problem[]> {
   const { cluster, emit, signal } = session
-  const seen = await seeWithPeers(session)
+  const seen = await observeWithPeers(session)
   const pki = new ClusterPki({ cluster, state: session.state, emit, replacesRevoked: true })
   const store = await pki.open()
   const restores = { ...snapshot, sha256: '', isProven: true }
@@ -69,7 +69,7 @@ function afterTheEnd(cluster: Cluster, seen: ObservedState): ObservedState {
   }, seen)
 }
 
-async function seeWithPeers({ cluster, connections, emit, signal }: Session): Promise<ObservedState> {
+async function observeWithPeers({ cluster, connections, emit, signal }: Session): Promise<ObservedState> {
   const probes = (host: string) =>
     cluster.nodes
       .filter(({ name }) => name === host)

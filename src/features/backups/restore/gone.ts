@@ -12,7 +12,7 @@ import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { firstProblems } from '../../../preflight/first-problems.ts'
 import { unreachableProblems } from '../../../preflight/unreachable.ts'
 import { confirmedOr } from '../../../session/confirm.ts'
-import { seeEnded } from '../../../session/forget-ended.ts'
+import { observeEnded } from '../../../session/forget-ended.ts'
 import type { Session } from '../../../session/session.ts'
 import { isAmong, namesOf, survivorsOf } from './members.ts'
 import type { Situation } from './situation.ts'
@@ -93,7 +93,7 @@ async function checkReallyGone(now: Situation): Promise<Problem[]> {
   const node = cluster.nodes.find(({ name }) => survivorsOf(cluster, seen).includes(name))
   const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
   const [states, asked] = await Promise.all([
-    seeEnded(session, gone),
+    observeEnded(session, gone),
     node && others.length > 0
       ? askCluster(cluster, { node, host: hostOf(connections, node.name), others }, signal)
       : undefined,

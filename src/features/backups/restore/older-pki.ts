@@ -1,7 +1,12 @@
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { reachedHosts, type FormedSeen, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
+import {
+  reachedHosts,
+  type ObservedFormedMarker,
+  type ObservedState,
+  type ReachedHost,
+} from '../../../observe/state.ts'
 import { isSameCa } from '../../../pki/certificate.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
 import type { PkiStore } from '../../../pki/store.ts'
@@ -47,7 +52,11 @@ export async function updateOlderPki({ session, seen }: Situation): Promise<void
   await store.rememberFormed({ ...later, formedAt: new Date(later.formedAt) })
 }
 
-function laterCluster(cluster: Cluster, seen: ObservedState, store: PkiStore | undefined): FormedSeen | undefined {
+function laterCluster(
+  cluster: Cluster,
+  seen: ObservedState,
+  store: PkiStore | undefined,
+): ObservedFormedMarker | undefined {
   if (store === undefined) return undefined
   const hosts = reachedHosts(seen).flatMap(([, on]) => (on.formed === undefined ? [] : [on]))
   const formed = hosts[0]?.formed

@@ -7,7 +7,7 @@ import { removeFromInventory } from '../../../session/inventory/remove-nodes.ts'
 import { liveRun } from '../../../session/live-run.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import type { Found, Plan } from '../../../session/operation/run.ts'
-import { tellEndpoints } from '../../../session/print-cluster.ts'
+import { reportEndpoints } from '../../../session/print-cluster.ts'
 import type { Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
 import { isAmong, namesOf } from './members.ts'
@@ -68,7 +68,7 @@ export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>
 
 /** Prints what clients and the operator must know about every restored cluster. */
 export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, hasNewCa }: Restoration): void {
-  tellEndpoints(emit, cluster)
+  reportEndpoints(emit, cluster)
   if (rescued !== undefined)
     emit({
       type: 'note',

@@ -8,7 +8,7 @@ import { leastRaise } from './amounts.ts'
 import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { initialCluster, peerUrl } from '../../../etcd/urls.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { ownershipOf } from '../../../observe/ownership.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
 import type { RecordedMember } from '../../../pki/state.ts'
@@ -60,7 +60,7 @@ export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'r
 /** Ends the members of an attempt that had other hosts, and renames their data. */
 export async function endAbandoned(session: Session, gone: readonly RecordedMember[]): Promise<void> {
   const { cluster } = session
-  const attempt = abandonedAttempt(cluster, await seeHosts(session))
+  const attempt = abandonedAttempt(cluster, await observeHosts(session))
   if (attempt === undefined) return
   const { clusterId, token, peerUrls } = attempt
   const members = gone.filter((member) => peerUrls.includes(peerUrl(cluster, member)))

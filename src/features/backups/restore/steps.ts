@@ -3,8 +3,8 @@ import { layoutOf } from '../../../etcd/layout.ts'
 import { initialCluster, peerUrl } from '../../../etcd/urls.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../../observe/member-data.ts'
-import { withFiles, type FileSeen } from '../../../observe/state.ts'
-import type { SnapshotWanted, EtcdStep } from '../../../desired/state.ts'
+import { withFiles, type ObservedFile } from '../../../observe/state.ts'
+import type { DesiredSnapshot, EtcdStep } from '../../../desired/state.ts'
 import { kibToRestore, leastRaise } from './amounts.ts'
 import { changeEach } from '../../../steps/host-change.ts'
 import { shellFile } from '../../../base/shell-file.ts'
@@ -59,9 +59,9 @@ export const restoreData: EtcdStep = {
 /** `up` ignores directories called `member.…`. restore.sh uses the same name. */
 const folder = 'member.restoring'
 
-const directory: Omit<FileSeen, 'owner' | 'group'> = { type: 'directory', mode: 0o700, size: 0, modifiedS: 0 }
+const directory: Omit<ObservedFile, 'owner' | 'group'> = { type: 'directory', mode: 0o700, size: 0, modifiedS: 0 }
 
-function snapshotFile(path: string, { file, sizeBytes, sha256 }: SnapshotWanted): FilePut {
+function snapshotFile(path: string, { file, sizeBytes, sha256 }: DesiredSnapshot): FilePut {
   return {
     path,
     mode: 0o600,

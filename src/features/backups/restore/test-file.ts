@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 import { DeployError, refusedError } from '../../../base/errors.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { isHealthy, isLeader } from '../../../observe/members.ts'
 import { reachedHosts } from '../../../observe/state.ts'
 import { isRead } from './snapshot-fits.ts'
@@ -45,7 +45,7 @@ export async function withUpload<T>(
   snapshot: SnapshotToRestore,
   test: (tested: Tested) => Promise<T>,
 ): Promise<T> {
-  const hosts = reachedHosts(await seeHosts(session))
+  const hosts = reachedHosts(await observeHosts(session))
   const [host] = hosts.find(([, on]) => isHealthy(on) && !isLeader(on)) ?? hosts[0] ?? []
   if (host === undefined) throw refusedError({ message: 'no host can be reached', next: 'etcd-deploy status' })
   const upload = ({ file, sizeBytes, sha256 }: SnapshotToRestore): Promise<T> =>

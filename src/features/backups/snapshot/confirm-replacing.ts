@@ -6,7 +6,7 @@ import { asWarnings } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
-import { tellV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { keyChanges, LiveSum } from '../restore/live-sum.ts'
@@ -43,7 +43,7 @@ export async function confirmReplacing(now: Situation, source: Source, options: 
       ...(saved !== undefined && compare(saved, source)),
     })
     emit({ type: 'warning', message: loss })
-    tellV2Keys(session, seen)
+    warnOfV2Keys(session, seen)
     const v2 = v2Sentence(v2KeysOf(seen))
     const question = [
       `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with the data of ${source.from}.`,

@@ -1,5 +1,5 @@
 import type { ExitCode } from '../../../base/errors.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { runOperation, type OperationOptions } from '../../../session/operation/run.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { keepingOldCluster, remainderOf } from '../restore/old-cluster.ts'
@@ -26,7 +26,7 @@ export function snapshotRestore(word: string | undefined, options: RestoreOption
       runOperation(session, options, {
         name,
         ...(replaces && { cancellation: keepingOldCluster(session), suspend: remainderOf }),
-        observe: () => seeHosts(session),
+        observe: () => observeHosts(session),
         decide: (found) => planRestore(session, options, given, found),
       }),
     )

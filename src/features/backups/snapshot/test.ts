@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
 import { snapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { tellV2Keys } from '../../../observe/v2-keys.ts'
+import { warnOfV2Keys } from '../../../observe/v2-keys.ts'
 import { fetchBackup } from '../stored/fetch-backup.ts'
 import { pathOf } from '../stored/read-backups.ts'
 import { testRestore } from '../stored/test-restore.ts'
@@ -30,10 +30,10 @@ export function snapshotTest(word: string | undefined, options: SnapshotTestOpti
   return toExitCode(options, () =>
     withGiven(word, options, ({ file, name }) =>
       withSession({ command: 'snapshot test' }, options, async (session) => {
-        const seen = await seeHosts(session)
+        const seen = await observeHosts(session)
         if (file === undefined) await testBackup(session, seen, { name, clusterId: options.clusterId })
         else await testGiven(session, file)
-        tellV2Keys(session, seen)
+        warnOfV2Keys(session, seen)
         return exitCode.done
       }),
     ),

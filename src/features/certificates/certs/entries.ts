@@ -1,17 +1,17 @@
 import type { PkiStore, StoredLeaf } from '../../../pki/store.ts'
-import type { CertificateEntry, SeenCertificate, Use } from './entry.ts'
+import type { CertificateEntry, ObservedCertificate, Use } from './entry.ts'
 
 /** Lists every certificate of a cluster: of CAs, members and clients. With `issued`, the list has replaced certificates too. */
 export function certificateEntries(
   store: PkiStore,
-  seen: readonly SeenCertificate[] = [],
+  seen: readonly ObservedCertificate[] = [],
   issued: readonly StoredLeaf[] = [],
 ): CertificateEntry[] {
   return [...authorityEntries(store, seen), ...leafEntries(store, seen, issued)]
 }
 
 /** Lists the CAs of `pki/`, then other CAs that hosts trust. */
-function authorityEntries(store: PkiStore, seen: readonly SeenCertificate[]): CertificateEntry[] {
+function authorityEntries(store: PkiStore, seen: readonly ObservedCertificate[]): CertificateEntry[] {
   const onHosts = seen.filter(({ use }) => use === 'CA')
   const files = new Map(onHosts.map(({ host, name }) => [`${host} ${name}`, { host, name }]))
   const ours = store.authorities.map(({ generation, certificate }): CertificateEntry => {
@@ -52,7 +52,7 @@ function authorityEntries(store: PkiStore, seen: readonly SeenCertificate[]): Ce
 /** Lists the certificates of members, then those of clients, by name. */
 function leafEntries(
   store: PkiStore,
-  seen: readonly SeenCertificate[],
+  seen: readonly ObservedCertificate[],
   issued: readonly StoredLeaf[],
 ): CertificateEntry[] {
   const key = ({ use, name }: { use: Use; name: string }): string => `${use}/${name}`
@@ -106,8 +106,8 @@ function entryOf(store: PkiStore, { name, kind, ca, serial, certificate }: Store
 function mismatch(
   store: PkiStore,
   leaf: StoredLeaf,
-  { host, where, certificate }: SeenCertificate,
-  copies: readonly SeenCertificate[],
+  { host, where, certificate }: ObservedCertificate,
+  copies: readonly ObservedCertificate[],
 ): string[] {
   const { serial, fingerprint } = certificate
   const file = copies.find((each) => each.host === host && each.where === 'disk')

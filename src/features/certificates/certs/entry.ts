@@ -4,7 +4,7 @@ import type { LeafKind } from '../../../pki/leaf.ts'
 export type Use = 'CA' | LeafKind
 
 /** A certificate that a host has on its disk or serves. */
-export interface SeenCertificate {
+export interface ObservedCertificate {
   host: string
   where: 'disk' | 'served'
   use: Use
@@ -27,7 +27,7 @@ export interface CertificateEntry {
   /** The number of the CA that signed it; for a CA, its own number. */
   generation?: number
   inPki?: Certificate
-  seen: SeenCertificate[]
+  seen: ObservedCertificate[]
   /** The differences between `pki/`, the disks and the served certificates, one line each. */
   mismatches: string[]
 }

@@ -2,7 +2,7 @@ import type { Certificate } from '../../../pki/certificate.ts'
 import { daysLeft } from '../../../pki/reissue.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { CertificateEntry } from './entry.ts'
-import type { CertificatesSeen } from './observe-certificates.ts'
+import type { ObservedCertificates } from './observe-certificates.ts'
 
 /** The output of `certs list --json`. A value that does not exist is `null`. */
 export interface CertificatesJson {
@@ -17,7 +17,7 @@ export interface CertificatesJson {
   revocationList: { revoked: number; nextUpdate: string }
   certificates: ListedCertificate[]
   /** Certificates that could not be read, and why. */
-  notSeen: CertificatesSeen['notSeen']
+  notSeen: ObservedCertificates['notSeen']
 }
 
 export interface ListedCertificate extends Pick<CertificateEntry, 'use' | 'name' | 'state' | 'mismatches'> {
@@ -48,7 +48,7 @@ export function listJson(
   store: PkiStore,
   entries: readonly CertificateEntry[],
   due: readonly CertificateEntry[],
-  { now, notSeen }: { now: Date; notSeen: CertificatesSeen['notSeen'] },
+  { now, notSeen }: { now: Date; notSeen: ObservedCertificates['notSeen'] },
 ): CertificatesJson {
   return {
     v: 1,

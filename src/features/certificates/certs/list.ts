@@ -1,7 +1,7 @@
 import type { CertificateEntry } from './entry.ts'
 import { certificateEntries } from './entries.ts'
 import { dueEntries, listJson } from './list-json.ts'
-import { seeCertificates, type CertificatesSeen } from './observe-certificates.ts'
+import { observeCertificates, type ObservedCertificates } from './observe-certificates.ts'
 import { exitCode, type ExitCode } from '../../../base/errors.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
@@ -32,7 +32,7 @@ export function certsList(options: ListOptions): Promise<ExitCode> {
   const work = async (session: Session): Promise<ExitCode> => {
     const { cluster } = session
     const store = needStore({ cluster, store: await session.state.openPki() })
-    return list(cluster, store, options, await seeCertificates(session, store), session.answer)
+    return list(cluster, store, options, await observeCertificates(session, store), session.answer)
   }
   return withSession({ command: 'certs list', stdout: 'answer' }, options, work)
 }
@@ -41,7 +41,7 @@ async function list(
   cluster: Cluster,
   store: PkiStore,
   options: ListOptions,
-  { seen, notSeen }: CertificatesSeen,
+  { seen, notSeen }: ObservedCertificates,
   answer: (text: string) => void,
 ): Promise<ExitCode> {
   const maxDays = daysOption(options.maxDays, '--max-days', 0)

@@ -4,33 +4,33 @@ import { readCertificates, type Certificate } from '../../../pki/certificate.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { memberLeafName } from '../../../desired/certificate-names.ts'
-import { seeHosts, type SeeContext } from '../../../observe/hosts.ts'
+import { observeHosts, type ObserveContext } from '../../../observe/hosts.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import { seeWires, type WireSeen } from '../../../observe/network/tls-endpoints.ts'
-import type { SeenCertificate } from './entry.ts'
+import { observeWires, type ObservedWire } from '../../../observe/network/tls-endpoints.ts'
+import type { ObservedCertificate } from './entry.ts'
 
-export interface CertificatesSeen {
-  seen: SeenCertificate[]
+export interface ObservedCertificates {
+  seen: ObservedCertificate[]
   /** Certificates that could not be read, and why. */
   notSeen: { host: string; what: string; why: string }[]
 }
 
 /** Reads the certificates on the hosts' disks, and those that the members serve in TLS handshakes. */
-export async function seeCertificates(context: SeeContext, store: PkiStore): Promise<CertificatesSeen> {
+export async function observeCertificates(context: ObserveContext, store: PkiStore): Promise<ObservedCertificates> {
   const { cluster } = context
   const [seen, wires] = await Promise.all([
-    seeHosts(context),
-    cluster.tls.mode === 'off' ? new Map() : seeWires(context, store.leaf(adminName, 'client'), 'metrics'),
+    observeHosts(context),
+    cluster.tls.mode === 'off' ? new Map() : observeWires(context, store.leaf(adminName, 'client'), 'metrics'),
   ])
-  return certificatesSeen(cluster, seen, wires)
+  return observedCertificates(cluster, seen, wires)
 }
 
-export function certificatesSeen(
+export function observedCertificates(
   cluster: Cluster,
   { hosts }: ObservedState,
-  wires: ReadonlyMap<string, WireSeen>,
-): CertificatesSeen {
-  const found: CertificatesSeen = { seen: [], notSeen: [] }
+  wires: ReadonlyMap<string, ObservedWire>,
+): ObservedCertificates {
+  const found: ObservedCertificates = { seen: [], notSeen: [] }
   for (const { name: host } of cluster.nodes) {
     const on = hosts.get(host)
     if (on?.kind === 'reached') {
@@ -49,7 +49,7 @@ export function certificatesSeen(
   return found
 }
 
-function onDisk(cluster: Cluster, host: string, textOf: (path: string) => string | undefined): SeenCertificate[] {
+function onDisk(cluster: Cluster, host: string, textOf: (path: string) => string | undefined): ObservedCertificate[] {
   const at = layoutOf(cluster)
   const member = memberLeafName(cluster, host)
   const bundles = { 'client-ca.crt': at.clientCa, 'peer-ca.crt': at.peerCa, 'admin ca.crt': at.adminCa }

@@ -14,7 +14,7 @@ import { localClientAddress } from '../../../etcd/urls.ts'
 import type { Node } from '../../../inventory/model.ts'
 import { askVersion } from '../ask-version.ts'
 import { shakeHands } from '../../../observe/network/tls-handshake.ts'
-import { seeHosts, type SeeContext } from '../../../observe/hosts.ts'
+import { observeHosts, type ObserveContext } from '../../../observe/hosts.ts'
 import { reached, reachedHosts } from '../../../observe/state.ts'
 import type { ClusterChange } from '../../../session/cluster-change.ts'
 import { certificatesBeside } from '../../../session/operation/beside.ts'
@@ -63,7 +63,7 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
 
 /** Makes the checks of the run before the revocation. If no host answers, `pki/` gets it all the same, for the next `up`. */
 async function checkedChange(session: Session): Promise<ClusterChange> {
-  const seen = await seeHosts(session)
+  const seen = await observeHosts(session)
   const unfinished = await recordedOperation(session.state, seen)
   const beside = unfinished && (await certificatesBeside(unfinished))
   const change = { ...beside, may: 'change', withoutUnreachable: true } as const
@@ -124,7 +124,7 @@ interface RefusalProof {
 
 /** Connects to the client port of every member with the revoked certificate, to verify that the member uses the revocation list. */
 async function proveRefused(
-  { cluster, connections, signal }: Omit<SeeContext, 'emit'>,
+  { cluster, connections, signal }: Omit<ObserveContext, 'emit'>,
   revoked: StoredLeaf,
   valid: StoredLeaf,
 ): Promise<RefusalProof> {

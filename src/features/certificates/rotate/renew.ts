@@ -3,7 +3,7 @@ import type { EtcdStage, EtcdStep } from '../../../desired/state.ts'
 import { AnotherRun } from '../../../engine/locks.ts'
 import { DeployError, exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
 import { areAllHealthy } from '../../../observe/all-healthy.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
 import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { keepHandedOut } from '../../../pki/handed-out.ts'
@@ -60,7 +60,7 @@ function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
 
 /** `refusal` is the answer of the usual run. It stands only if a certificate is due and cannot be renewed now. */
 async function renewBeside(whole: Session, options: RotateOptions, renewal: Renewal, refusal: unknown): Promise<void> {
-  const [all, live, store] = await Promise.all([seeHosts(whole), liveRun(whole), whole.state.openPkiToSign()])
+  const [all, live, store] = await Promise.all([observeHosts(whole), liveRun(whole), whole.state.openPkiToSign()])
   const session = withoutNewNodes(whole, all)
   const seen = hostsOf(session.cluster, all)
   if (store === undefined || reachedHosts(seen).length === 0) throw refusal
@@ -119,7 +119,7 @@ async function finish(session: Session, options: RotateOptions, seen: ObservedSt
 /** Members that are not healthy may need their new certificates, so then no client machine may refuse the run. */
 async function refuseDeliveriesEarly(session: Session, options: RotateOptions): Promise<void> {
   if (session.cluster.deliveries === undefined || !renewsClients(options)) return
-  if (areAllHealthy(session.cluster, await seeHosts(session))) await checkAfterRun(session, options)
+  if (areAllHealthy(session.cluster, await observeHosts(session))) await checkAfterRun(session, options)
 }
 
 /** Clients without `deliver` still have their previous certificates, whose expiry `status` must still report. */

@@ -8,7 +8,7 @@ import { caTargetOf } from './ca-stages.ts'
 import { hostsClockMs, issueTimes, refuseWrongClock } from '../../../desired/issue-times.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { voters } from '../../../observe/members.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { waysOut } from '../../../preflight/unfinished.ts'
 import { exportForClients, renewHandedOut } from '../export-at-pause.ts'
@@ -38,7 +38,7 @@ export async function rotateCaOf(session: Session, options: RotateOptions): Prom
   if (options.to === 'imported' && store.next !== undefined) await store.beginCa({ from: 'imported' })
   return runOperation(session, options, {
     name: rotationName,
-    observe: () => seeHosts(session),
+    observe: () => observeHosts(session),
     decide: (found) => decide(session, options, store, found),
   })
 }
@@ -98,7 +98,7 @@ async function decide(
         // The last stage cannot be rolled back once pki/ has recorded it.
         const isLast = aborting || caTargetOf(await storeOf(session), from) === 'issue from the new'
         if (passes && isLast && options.allowDowntime !== true)
-          await confirmRestarts(session, options, 'to trust other CAs', await seeHosts(session))
+          await confirmRestarts(session, options, 'to trust other CAs', await observeHosts(session))
         return passes
       }
       return runStages(session, playbook.stages, options, { ...rotating(rotation), atPause, ...about })
@@ -189,7 +189,7 @@ function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, e
 /** Asks before a restart, because members may still serve clients over connections from before the CA expired. */
 async function agreeToRestart(session: Session): Promise<void> {
   const { cluster, ask } = session
-  const seen = await seeHosts(session)
+  const seen = await observeHosts(session)
   if (voters(cluster, seen).every(({ health }) => health === 'down')) return
   const question = 'the CA has expired, so members accept no new connections: restart all members at once?'
   if (await ask.confirm(question, '--allow-downtime')) return

@@ -2,7 +2,7 @@ import type { ExitCode } from '../../../base/errors.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import { isHttps, enablingTls } from './tls-stages.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
 import { memberList } from '../../../observe/members.ts'
 import { exportForClients } from '../export-at-pause.ts'
@@ -30,7 +30,7 @@ export function tlsEnable(options: TlsEnableOptions): Promise<ExitCode> {
     runOperation(session, options, {
       name: operationName,
       cancellation: { undo: () => undo(session) },
-      observe: () => seeHosts(session),
+      observe: () => observeHosts(session),
       decide: (found) => decide(session, options, found),
     }),
   )

@@ -9,7 +9,7 @@ import { isSameCa, signedBy, type Certificate } from '../../../pki/certificate.t
 import { handoutFiles, newestOf } from '../../../pki/client-files.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { shellFile } from '../../../base/shell-file.ts'
-import type { DeliveredFile, DeliveryReading, DeliverySeen } from './read.ts'
+import type { DeliveredFile, DeliveryReading, ObservedDelivery } from './read.ts'
 
 export interface DeliveryChange extends Change<unknown> {
   delivery: Delivery
@@ -43,7 +43,7 @@ export function compareDeliveries(
       continue
     }
     const foreign = foreignFile(delivery, seen, store)
-    const files = reissued.includes(delivery.client) ? [] : wantedFiles(delivery, store)
+    const files = reissued.includes(delivery.client) ? [] : desiredFiles(delivery, store)
     const why = files.length === 0 ? 'the certificate will be issued first' : difference(delivery, seen, files)
     if (foreign !== undefined) plan.refused.push(foreign)
     else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
@@ -97,10 +97,10 @@ export function untilReloadFails(): (change: DeliveryChange) => DeliveryChange {
   }
 }
 
-type WantedFile = FilePut & { name: string }
+type DesiredDeliveryFile = FilePut & { name: string }
 
 /** Only the key belongs to `owner`, so that clients with different owners can share a directory and its `ca.crt`. */
-function wantedFiles({ client, directory, owner }: Delivery, store: PkiStore | undefined): WantedFile[] {
+function desiredFiles({ client, directory, owner }: Delivery, store: PkiStore | undefined): DesiredDeliveryFile[] {
   const leaf = store && newestOf(store, client)
   if (store === undefined || leaf === undefined) return []
   return handoutFiles(store, leaf).map(({ name, content, mode }) => ({
@@ -113,7 +113,11 @@ function wantedFiles({ client, directory, owner }: Delivery, store: PkiStore | u
   }))
 }
 
-function difference({ reloadWith }: Delivery, seen: DeliverySeen, files: readonly WantedFile[]): string | undefined {
+function difference(
+  { reloadWith }: Delivery,
+  seen: ObservedDelivery,
+  files: readonly DesiredDeliveryFile[],
+): string | undefined {
   const reasons = files.flatMap((file) => {
     const reason = fileDifference(seen.files.get(file.name), file)
     return reason === undefined ? [] : [`${file.path} ${reason}`]
@@ -125,7 +129,10 @@ function difference({ reloadWith }: Delivery, seen: DeliverySeen, files: readonl
   return isTried ? undefined : 'reloadWith has changed, and has not run yet'
 }
 
-function fileDifference(seen: DeliveredFile | undefined, { content, mode, owner }: WantedFile): string | undefined {
+function fileDifference(
+  seen: DeliveredFile | undefined,
+  { content, mode, owner }: DesiredDeliveryFile,
+): string | undefined {
   if (seen === undefined) return 'missing'
   if (seen.sha256 !== content.sha256) return 'differs'
   if (seen.mode !== mode) return `mode 0${seen.mode.toString(8)} instead of 0${mode.toString(8)}`
@@ -141,7 +148,7 @@ function commandSum(words: readonly string[]): string {
 }
 
 /** With `/etc/kubernetes/pki` as its directory, a delivery would replace the CA of Kubernetes itself. */
-function foreignFile(delivery: Delivery, seen: DeliverySeen, store: PkiStore | undefined): DeployError | undefined {
+function foreignFile(delivery: Delivery, seen: ObservedDelivery, store: PkiStore | undefined): DeployError | undefined {
   const { client, machine, directory } = delivery
   const isOurs = (found: Certificate): boolean =>
     (store?.authorities ?? []).some(({ certificate: ca }) => isSameCa(found, ca) || signedBy(found, ca))

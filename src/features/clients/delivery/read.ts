@@ -10,7 +10,7 @@ import { closeAll } from '../../../session/connect.ts'
 import type { MachineContext } from '../../../session/machines.ts'
 
 /** The files of one client on one machine. */
-export interface DeliverySeen {
+export interface ObservedDelivery {
   files: ReadonlyMap<string, DeliveredFile>
   /** The checksum of the files for which `reloadWith` has last succeeded. */
   reloaded: string | undefined
@@ -28,7 +28,7 @@ export interface DeliveredFile {
 
 export interface DeliveryReading {
   delivery: Delivery
-  seen: DeliverySeen | DeployError
+  seen: ObservedDelivery | DeployError
 }
 
 type Connections = ReadonlyMap<string, Connection>
@@ -58,7 +58,7 @@ export async function withMachines<T>(
     const hosts = await observe(observer, [...machines.keys()])
     const readings = deliveries.map((delivery) => ({
       delivery,
-      seen: seenIn(hosts.get(delivery.machine.name), delivery),
+      seen: observedIn(hosts.get(delivery.machine.name), delivery),
     }))
     return await work(readings, connections)
   } finally {
@@ -68,7 +68,10 @@ export async function withMachines<T>(
 
 const probe = shellFile(import.meta.url, './read-delivered.sh')
 
-function seenIn(reading: HostReading | undefined, { client, machine, directory }: Delivery): DeliveryReading['seen'] {
+function observedIn(
+  reading: HostReading | undefined,
+  { client, machine, directory }: Delivery,
+): DeliveryReading['seen'] {
   const host = machine.name
   if (reading?.kind === 'unreachable') {
     const { error } = reading
@@ -83,7 +86,7 @@ function seenIn(reading: HostReading | undefined, { client, machine, directory }
   })
 }
 
-function parseDelivered(stdout: string): DeliverySeen {
+function parseDelivered(stdout: string): ObservedDelivery {
   const files = [...stdout.matchAll(/^file (\S+) (\S+) (\d+) (\d+) (.*)\n((?: [^\n]*\n)*)/gm)].map(
     ([, name = '', sha256 = '', mode = '', uid = '', owner = '', text = '']) =>
       [name, { sha256, mode: parseInt(mode, 8), uid, owner, certificates: certificatesIn(text) }] as const,

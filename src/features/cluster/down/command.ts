@@ -11,7 +11,7 @@ import { wrongHostProblems } from '../../../observe/identity.ts'
 import { vacantHostProblem, vacantHosts } from '../../../observe/vacant-hosts.ts'
 import { memberList, nameOf } from '../../../observe/members.ts'
 import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { setAsideAt } from '../../../observe/archived-data.ts'
 import {
@@ -27,9 +27,9 @@ import { contextOf, withSession, type Session } from '../../../session/session.t
 import type { PkiStore } from '../../../pki/store.ts'
 import { isSamePlace } from '../../../pki/state.ts'
 import { endedCluster, endedWarning } from '../../../preflight/ended-members.ts'
-import { isSeenStopped, mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
-import { seeEnded } from '../../../session/forget-ended.ts'
-import { tellV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
+import { isObservedStopped, mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
+import { observeEnded } from '../../../session/forget-ended.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
 import { lacksBinaries } from './lacks-binaries.ts'
 import { dataFolders } from '../../../inventory/paths/data-folders.ts'
 import { highestRevision } from '../../../observe/highest-revision.ts'
@@ -52,13 +52,13 @@ export function down(options: DownOptions): Promise<ExitCode> {
     if (recorded !== undefined) session.state.record.refuseUnwritable('the end of the unfinished operation')
     const without = new Set(options.without?.split(',').map((name) => name.trim()))
     refuseReachable(session, without)
-    const before = await seeHosts(session)
+    const before = await observeHosts(session)
     // Check for hosts of another cluster first, because the next checks assume that all members belong to this one.
     const foreign = reachedHosts(before).flatMap(([host, on]) => checkHostIsOurs(cluster, host, on, clusterId))
     refuse(session, foreign.length > 0 || purge ? foreign : checkDeletedData(cluster, before), 'nothing was changed')
     refuse(session, checkAddresses(cluster, before, without), 'nothing was changed')
     await confirmUnlisted(session, before, without)
-    tellV2Keys(session, before)
+    warnOfV2Keys(session, before)
     await confirmed(session, purge, recorded, before)
     const keepsBinaries = !purge && (await lacksBinaries(session, before))
     const { default: playbook } = await import('../../../../playbooks/down.ts')
@@ -162,8 +162,8 @@ export async function closeCluster(session: Session, seen: ObservedState, before
   const recorded =
     store.formed === undefined || !endsPresent ? [] : (store.formed.members ?? membersByCertificate(cluster, store))
   const members = recorded.filter((member) => mayStillBeMember(cluster, member, before))
-  const unseen = [...members, ...store.ended].filter((member) => !isSeenStopped(cluster, seen, member))
-  const states = await seeEnded(session, unseen)
+  const unseen = [...members, ...store.ended].filter((member) => !isObservedStopped(cluster, seen, member))
+  const states = await observeEnded(session, unseen)
   const running = unseen.filter((member) => states.get(member) !== 'stopped')
   const isRunning = (member: (typeof running)[number]): boolean => running.some((each) => isSamePlace(each, member))
   if (endsPresent) await store.close(new Date(), members.filter(isRunning))

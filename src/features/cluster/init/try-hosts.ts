@@ -1,9 +1,9 @@
-import type { HostSeen } from '../../../observe/state.ts'
+import type { ObservedHost } from '../../../observe/state.ts'
 import type { RunEvent } from '../../../engine/events.ts'
 import { DeployError } from '../../../base/errors.ts'
 import type { Connection } from '../../../host/host.ts'
 import type { Cluster, Node, RevealSecret } from '../../../inventory/model.ts'
-import { seeHosts } from '../../../observe/hosts.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { systemProblems } from '../../../preflight/system.ts'
 import type { AskPerson } from '../../../ui/ask.ts'
 import { closeAll, connectToAll } from '../../../session/connect.ts'
@@ -36,7 +36,7 @@ export async function tryHosts(
   }
   const connections = await connectToAll(cluster, undefined, { command: 'init', options, emit, ask, reveal, signal })
   try {
-    const seen = await seeHosts({ cluster, connections, signal, emit })
+    const seen = await observeHosts({ cluster, connections, signal, emit })
     const tried = cluster.nodes.map((node) => testResult(node, connections.get(node.name), seen.hosts.get(node.name)))
     return {
       ready: tried.flatMap((each) => ('where' in each ? each : [])),
@@ -50,7 +50,7 @@ export async function tryHosts(
 function testResult(
   node: Node,
   connection: Connection | undefined,
-  seen: HostSeen | undefined,
+  seen: ObservedHost | undefined,
 ): TriedHost | { problems: DeployError[] } {
   if (connection?.kind !== 'connected') return { problems: [asDeployError(node, connection?.error)] }
   if (seen?.kind !== 'reached') return { problems: [asDeployError(node, seen?.error)] }

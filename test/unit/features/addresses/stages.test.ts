@@ -7,7 +7,7 @@ import { standingOf } from '../../../../src/features/status/drift.ts'
 import { moving, changingAddresses } from '../../../../src/features/addresses/stages.ts'
 import { leafRequests } from '../../../../src/desired/certificate-requests.ts'
 import { membershipProblems } from '../../../../src/preflight/membership.ts'
-import type { RecoverySeen } from '../../../../src/features/addresses/probe.ts'
+import type { ObservedRecovery } from '../../../../src/features/addresses/probe.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../../../src/observe/state.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import { rememberFormed } from '../../../../src/steps/formed-marker.ts'
@@ -110,7 +110,7 @@ test('after an interruption before the restart, the member is restarted without 
   ])
 })
 
-const recovery: RecoverySeen = { tools: ['iptables'], chains: [], rules: [], dataKiB: 100 }
+const recovery: ObservedRecovery = { tools: ['iptables'], chains: [], rules: [], dataKiB: 100 }
 const lost = {
   recovery,
   etcd: { ...etcd(before, 'node1'), healthy: false, status: undefined, members: undefined },

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
 import { makeLeaf } from '../../../../src/pki/leaf.ts'
 import type { Certificate } from '../../../../src/pki/certificate.ts'
-import type { WireSeen } from '../../../../src/observe/network/tls-endpoints.ts'
+import type { ObservedWire } from '../../../../src/observe/network/tls-endpoints.ts'
 import { leafRequest, notBefore, sampleCa } from '../../pki/samples.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
 import { statusOf } from '../status/with-sections.ts'
@@ -14,7 +14,7 @@ const ca = await sampleCa()
 const fresh = (await makeLeaf(ca, leafRequest())).certificate
 const ending = (await makeLeaf(ca, leafRequest({ days: 20 }))).certificate
 
-function served(server: Certificate, peer: Certificate): WireSeen {
+function served(server: Certificate, peer: Certificate): ObservedWire {
   const metrics = { kind: 'not-seen' as const, why: '' }
   return { server: { kind: 'served', certificate: server }, peer: { kind: 'served', certificate: peer }, metrics }
 }
@@ -24,7 +24,7 @@ function withFile(path: string, { pem }: Certificate) {
   return host(secured, 'node1', { files: new Map([[path, file]]) })
 }
 
-function status(hosts: Parameters<typeof reading>[0], node1: WireSeen) {
+function status(hosts: Parameters<typeof reading>[0], node1: ObservedWire) {
   return statusOf(reading(hosts, { cluster: secured, wire: new Map([['node1', node1]]), now }))
 }
 

@@ -3,7 +3,7 @@ import { layoutOf } from '../../../../src/etcd/layout.ts'
 import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { joinProgress, checkNewMember } from '../../../../src/features/members/add.ts'
-import type { FileSeen, HostSeen, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
+import type { ObservedFile, ObservedHost, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 import { errorsOf } from '../../errors-of.ts'
 
@@ -17,7 +17,7 @@ function withNodes(size: number, parts: Record<string, unknown> = {}): Cluster {
 }
 
 /** Three members are healthy, and the hosts of node4 and node5 are empty. `members` is etcd's list. */
-function seen(members: MemberEntry[] = three, others: Record<string, HostSeen> = {}): ObservedState {
+function seen(members: MemberEntry[] = three, others: Record<string, ObservedHost> = {}): ObservedState {
   const bare = (name: string): ReachedHost => ({ ...stopped(of, name), formed: undefined, dataEntries: [] })
   return {
     hosts: new Map(
@@ -124,13 +124,13 @@ describe('refuses, and says what to do instead', () => {
 })
 
 describe('data on the host of the new member', () => {
-  const folder: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
-  const text = (owner: string): FileSeen => ({
+  const folder: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
+  const text = (owner: string): ObservedFile => ({
     ...folder,
     type: 'file',
     text: `# Managed by etcd-deploy for cluster ${owner}; x\nETCD_DATA_DIR=/var/lib/etcd\n`,
   })
-  const withFiles = (files: Record<string, FileSeen>, parts: Partial<ReachedHost> = {}): ObservedState => {
+  const withFiles = (files: Record<string, ObservedFile>, parts: Partial<ReachedHost> = {}): ObservedState => {
     const all = { ['/var/lib/etcd/member']: folder, ...files }
     return seen(three, {
       node4: { ...stopped(of, 'node4'), formed: undefined, files: new Map(Object.entries(all)), ...parts },

@@ -8,7 +8,7 @@ import { layoutOf } from '../../../../src/etcd/layout.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { standingOf } from '../../../../src/features/status/drift.ts'
 import { leavingProblems } from '../../../../src/features/members/removal-checks.ts'
-import type { FileSeen, HostSeen, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
+import type { ObservedFile, ObservedHost, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 import { wanted } from '../../desired/samples.ts'
@@ -16,11 +16,11 @@ import { wanted } from '../../desired/samples.ts'
 const of = cluster()
 const at = layoutOf(of)
 const formation = { kind: 'formed', token: 't', clusterId: 'cc' } as const
-const file: FileSeen = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 1, text: '' }
+const file: ObservedFile = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 1, text: '' }
 const ids: Record<string, string> = { node1: 'a1', node2: 'b2', node3: 'c3' }
 
 /** The files that `up` has installed. */
-function files(name: string, clusterName = of.name): [string, FileSeen][] {
+function files(name: string, clusterName = of.name): [string, ObservedFile][] {
   const header = `# Managed by etcd-deploy for cluster ${clusterName}; x\n`
   return [
     [at.unit, { ...file, text: header }],
@@ -47,15 +47,15 @@ function member(name: string, parts: Partial<ReachedHost> = {}): ReachedHost {
 }
 
 /** Hosts whose members answer with this member list. */
-function seen(members = memberEntries(of), hosts: Record<string, HostSeen> = {}): ObservedState {
-  const all = of.nodes.map(({ name }): [string, HostSeen] => [
+function seen(members = memberEntries(of), hosts: Record<string, ObservedHost> = {}): ObservedState {
+  const all = of.nodes.map(({ name }): [string, ObservedHost] => [
     name,
     hosts[name] ?? member(name, { etcd: etcd(of, name, { members }) }),
   ])
   return { hosts: new Map(all) }
 }
 
-function wantedWithout(name: string, now: ObservedState): DesiredState {
+function desiredWithout(name: string, now: ObservedState): DesiredState {
   const rest: Cluster = { ...of, nodes: of.nodes.filter((node) => node.name !== name) }
   return { ...wanted(rest, now, formation), leaves: { name, id: ids[name] ?? '' } }
 }
@@ -64,10 +64,10 @@ function wantedWithout(name: string, now: ObservedState): DesiredState {
 function done(from: ObservedState, name = 'node3'): string[] {
   let now = from
   const { stages } = playbook
-  return stages.slice(stageAt(stages, wantedWithout(name, now), now)).flatMap((stage) => {
-    const changes = allWaves(stage, wantedWithout(name, now), now).flat()
+  return stages.slice(stageAt(stages, desiredWithout(name, now), now)).flatMap((stage) => {
+    const changes = allWaves(stage, desiredWithout(name, now), now).flat()
     now = changes.reduce((state, change) => change.predict(state), now)
-    expect(stage.waitUntilReached !== true || stage.reached(wantedWithout(name, now), now), stage.name).toBe(true)
+    expect(stage.waitUntilReached !== true || stage.reached(desiredWithout(name, now), now), stage.name).toBe(true)
     return changes.map(({ host: on, what }) => `${on}: ${what.replace(/ (\/\S+,? ?)+/, ' …')}`)
   })
 }
@@ -88,7 +88,7 @@ test('removes the member, cleans up its host, and updates the files of the other
 
 test('another member removes the leader, after the leadership was handed over', () => {
   const now = seen()
-  const [[change] = []] = allWaves(playbook.stages[0]!, wantedWithout('node1', now), now)
+  const [[change] = []] = allWaves(playbook.stages[0]!, desiredWithout('node1', now), now)
   expect(change).toMatchObject({ host: 'node2', what: 'remove node1 from the cluster' })
   expect(change?.script.args?.slice(0, 3)).toEqual(['a1', 'b2', 'http://10.0.0.1:2379'])
 })
@@ -109,11 +109,11 @@ test('removes a member whose host is unreachable, and updates the files of the o
 
 test('does not stop the member or rename its data until etcd has removed it', () => {
   const now = seen()
-  expect(allWaves(playbook.stages[1]!, wantedWithout('node3', now), now)).toEqual([])
+  expect(allWaves(playbook.stages[1]!, desiredWithout('node3', now), now)).toEqual([])
   const withoutList = new Map(
     of.nodes.map(({ name }) => [name, member(name, { etcd: etcd(of, name, { members: undefined }) })]),
   )
-  expect(allWaves(playbook.stages[1]!, wantedWithout('node3', now), { hosts: withoutList })).toEqual([])
+  expect(allWaves(playbook.stages[1]!, desiredWithout('node3', now), { hosts: withoutList })).toEqual([])
 })
 
 test.each<[string, Partial<ReachedHost>, RegExp]>([
@@ -135,7 +135,7 @@ test.each<[string, Partial<ReachedHost>, RegExp]>([
     name,
     member(name, { etcd: etcd(of, name, { members: twoMembers }) }),
   ])
-  const now = seen(twoMembers, { ...(Object.fromEntries(others) as Record<string, HostSeen>), node3 })
+  const now = seen(twoMembers, { ...(Object.fromEntries(others) as Record<string, ObservedHost>), node3 })
   expect(done(now).filter((step) => step.startsWith('node3'))).toEqual([])
   const [problem, ...more] = leavingProblems(of, { name: 'node3', id: 'c3', node: of.nodes[2]! }, now)
   expect(more).toEqual([])
@@ -147,13 +147,13 @@ test('status finds the current stage from the operation record', async () => {
   const known = await knownOperation(beginOperation({ name: 'member remove', args, finish: '' }))
   expect(known?.running.leaves).toEqual({ name: 'node3', id: 'c3', node: of.nodes[2] })
   const progress = (now: ObservedState): string | undefined =>
-    known && standingOf(known, wantedWithout('node3', now), now).text
+    known && standingOf(known, desiredWithout('node3', now), now).text
   expect(progress(seen())).toBe('in stage 1 of 3: the member is removed from the cluster')
   const others = ['node1', 'node2'].map((name) => [
     name,
     member(name, { etcd: etcd(of, name, { members: twoMembers }) }),
   ])
-  const left = Object.fromEntries(others) as Record<string, HostSeen>
+  const left = Object.fromEntries(others) as Record<string, ObservedHost>
   expect(progress(seen(twoMembers, left))).toBe('in stage 2 of 3: the removed member is gone from its host')
   expect(progress(seen(twoMembers, { ...left, node3: away }))).toBe(
     'in stage 3 of 3: the settings of the other members no longer contain it',

@@ -7,7 +7,7 @@ import {
 } from '../../../../src/features/recovery/checks.ts'
 import type { Problem } from '../../../../src/engine/problem.ts'
 import { DeployError } from '../../../../src/base/errors.ts'
-import type { FileSeen, HostSeen, ObservedState, ReachedHost } from '../../../../src/observe/state.ts'
+import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '../../../../src/observe/state.ts'
 import { checkClusterId } from '../../../../src/preflight/data/other-cluster.ts'
 import { beginOperation } from '../../../../src/session/operation/record.ts'
 import { checkGoneNames, checkSilent, checkStillConnected } from '../../../../src/features/backups/restore/gone.ts'
@@ -17,13 +17,13 @@ import { isUntouched } from '../../../../src/features/backups/restore/recorded.t
 import { away, cluster, etcd, host, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
-const directory: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 }
+const directory: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 }
 const files = new Map(['', '/snap', '/wal'].map((below) => [`/var/lib/etcd/member${below}`, directory]))
 const withData = (unit: Partial<ReachedHost['unit']> = {}): ReachedHost => ({ ...stopped(of, 'node1', unit), files })
 const empty = stopped(of, 'node1')
 const ofAnother = { ...withData(), logIds: { clusterId: 'dd', memberId: 'a1' } }
 
-function seen(node1: HostSeen, node2 = away, node3 = away): ObservedState {
+function seen(node1: ObservedHost, node2 = away, node3 = away): ObservedState {
   return { hosts: new Map(Object.entries({ node1, node2, node3 })) }
 }
 
@@ -35,7 +35,7 @@ function text(problems: Problem[]): string {
   return problems.map(({ error }) => error.message).join('\n') || 'accepted'
 }
 
-test.each<[string, HostSeen, string]>([
+test.each<[string, ObservedHost, string]>([
   ['serves', host(of, 'node1'), 'sees a leader'],
   ['has a leader, but fails reads', unhealthy({}), 'sees a leader'],
   ['has no leader', unhealthy({ leader: undefined }), 'accepted'],
@@ -46,7 +46,7 @@ test.each<[string, HostSeen, string]>([
   expect(text(checkNoLeader(of, seen(on)))).toContain(result)
 })
 
-test.each<[string, HostSeen, number, string]>([
+test.each<[string, ObservedHost, number, string]>([
   ['is stopped', withData(), 3, 'enough members'],
   ['is stopped, of four members', withData(), 4, 'accepted'],
   ['has no data', empty, 3, 'accepted'],
@@ -64,7 +64,7 @@ test('a learner does not count for the majority', () => {
 })
 
 test('a host that refuses the login is not gone', () => {
-  const refusing: HostSeen = { kind: 'unreachable', error: new DeployError({ message: 'login failed' }) }
+  const refusing: ObservedHost = { kind: 'unreachable', error: new DeployError({ message: 'login failed' }) }
   expect(text(checkSilent(of, seen(empty, refusing)))).toBe('login failed')
 })
 
@@ -90,7 +90,7 @@ test('members are missing also if the inventory and pki/ no longer have them', (
   ])
 })
 
-test.each<[string, HostSeen, boolean]>([
+test.each<[string, ObservedHost, boolean]>([
   ['has its old data', withData(), true],
   ['has renamed its data', empty, false],
   ['has the data of the new cluster', ofAnother, false],

@@ -7,7 +7,7 @@ import { defragment } from '../../../../src/features/space/steps.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
 import { withAnswer } from '../../../../src/observe/probe/answers.ts'
-import { withHost, type FileSeen } from '../../../../src/observe/state.ts'
+import { withHost, type ObservedFile } from '../../../../src/observe/state.ts'
 import { cluster, etcd, host, reading } from '../../observe/samples.ts'
 
 const MiB = 2 ** 20
@@ -61,7 +61,7 @@ test.each<[string, string, number, Defrag['way'][], boolean, string]>([
 function fragmented(freeMiB: number, errors: string[] = []) {
   const node2 = host(of, 'node2', {
     etcd: etcd(of, 'node2', {}, { dbSizeBytes: 2000 * MiB, dbSizeInUseBytes: 500 * MiB, errors }),
-    files: new Map([[layoutOf(of).etcdutl, {} as FileSeen]]),
+    files: new Map([[layoutOf(of).etcdutl, {} as ObservedFile]]),
     space: new Map([['/var/lib/etcd', { freeKiB: freeMiB * 1024, fileSystem: 'xfs' }]]),
   })
   return reading({ node2 }).seen

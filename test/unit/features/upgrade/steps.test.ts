@@ -3,12 +3,12 @@ import upgrade from '../../../../playbooks/upgrade.ts'
 import { allWaves, stageAt } from '../../../../src/engine/plan.ts'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
-import type { FileWant } from '../../../../src/desired/file.ts'
+import type { DesiredFile } from '../../../../src/desired/file.ts'
 import { stageBinaries } from '../../../../src/features/upgrade/stage-binaries.ts'
 import { checkOutdated, checkUpgrade } from '../../../../src/features/upgrade/checks.ts'
 import { withHost, type ReachedHost, type ObservedState } from '../../../../src/observe/state.ts'
 import { upgradeMembers } from '../../../../src/features/upgrade/steps.ts'
-import { readUpgrade, type UpgradeSeen } from '../../../../src/features/upgrade/probe.ts'
+import { readUpgrade, type ObservedUpgrade } from '../../../../src/features/upgrade/probe.ts'
 import { turned, wayArguments, wayRecorded, wayTo } from '../../../../src/features/upgrade/upgrade-path.ts'
 import type { DesiredMember, DesiredState } from '../../../../src/desired/state.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
@@ -38,13 +38,13 @@ function members(parts: Partial<ReachedHost> = {}, of: Cluster = next, version =
   return { hosts: new Map(hosts) }
 }
 
-function asked(parts: Partial<UpgradeSeen>): Pick<ReachedHost, 'upgrade'> {
+function asked(parts: Partial<ObservedUpgrade>): Pick<ReachedHost, 'upgrade'> {
   return { upgrade: { snapshotIndex: 0n, waiting: undefined, installed: '3.6.16', freeKiB: 2 ** 20, ...parts } }
 }
 
-function wantedOf(seen: ObservedState): DesiredState {
+function desiredOf(seen: ObservedState): DesiredState {
   const want = wanted(next, seen, formed)
-  const binary = (name: string): FileWant => ({
+  const binary = (name: string): DesiredFile => ({
     path: `/opt/etcd/bin/${name}`,
     mode: 0o755,
     owner: 'root',
@@ -61,7 +61,7 @@ function wantedOf(seen: ObservedState): DesiredState {
 
 function planned(past: bigint | undefined, seen: ObservedState): string[][] {
   const { stages } = upgrade(past === undefined ? {} : { past })
-  const want = wantedOf(seen)
+  const want = desiredOf(seen)
   const first = stageAt(stages, want, seen)
   let now = seen
   return stages.slice(first).flatMap((stage) => {
@@ -130,7 +130,7 @@ test('the upgrade path is the same after it was written to the record and read a
 
 describe('a member that fails to start with the next minor version', () => {
   const adviceFor = (seen: ObservedState, stdout: string): string => {
-    const want = wantedOf(seen)
+    const want = desiredOf(seen)
     const change = upgradeMembers.next(want, seen).find(({ host: name }) => name === 'node3')
     return [change?.explain?.({ stdout, stderr: '', code: 1 }).next ?? []].flat().join('\n')
   }
@@ -227,14 +227,14 @@ describe('checkUpgrade', () => {
 })
 
 describe('stageBinaries', () => {
-  const whats = (parts: Partial<UpgradeSeen>, pushed: string): string[] => {
+  const whats = (parts: Partial<ObservedUpgrade>, pushed: string): string[] => {
     const sums = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
     const files = new Map([[layoutOf(next).binarySums, { ...sums, text: `# etcd ${pushed}\n` }]])
     const seen = members({ ...asked(parts), files })
-    return stageBinaries.next(wantedOf(seen), seen).flatMap(({ host: name, what }) => (name === 'node1' ? [what] : []))
+    return stageBinaries.next(desiredOf(seen), seen).flatMap(({ host: name, what }) => (name === 'node1' ? [what] : []))
   }
 
-  test.each<[string, Partial<UpgradeSeen>, string, RegExp[]]>([
+  test.each<[string, Partial<ObservedUpgrade>, string, RegExp[]]>([
     ['pushes missing binaries', {}, '3.6.16', [/^push etcd, etcdctl 3.7.3/]],
     ['pushes again after an interrupted push', { waiting: 'partly' }, '3.6.16', [/^push/]],
     ['needs no change if all are staged', { waiting: '3.7.3' }, '3.6.16', []],

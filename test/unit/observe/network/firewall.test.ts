@@ -7,7 +7,7 @@ import type { ReachedHost } from '../../../../src/observe/state.ts'
 import { cluster, host } from '../samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
 
-const seeFirewall = shellFile(import.meta.url, '../../../../src/observe/network/read-firewall.sh')
+const observeFirewall = shellFile(import.meta.url, '../../../../src/observe/network/read-firewall.sh')
 const of = cluster()
 const [node] = of.nodes
 if (node === undefined) throw new Error('no node')
@@ -20,7 +20,7 @@ function command(parts: Partial<ReachedHost>, at = node) {
 async function seen(programs: Record<string, string>) {
   const folder = await temporaryFolder(onTestFinished)
   await putPrograms(folder, { systemctl: 'echo inactive; exit 3', ...programs })
-  const { stdout, code } = await runHere({ text: `${seeFirewall}\nsee_firewall || :` }, folder)
+  const { stdout, code } = await runHere({ text: `${observeFirewall}\nsee_firewall || :` }, folder)
   expect(code).toBe(0)
   return readFirewall(stdout.split('\n'))
 }

@@ -1,16 +1,19 @@
 import { expect, test } from 'vitest'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
-import type { HostSeen, ReachedHost } from '../../../../src/observe/state.ts'
+import type { ObservedHost, ReachedHost } from '../../../../src/observe/state.ts'
 import { namedAddresses, peersToReach, reachesPeers } from '../../../../src/observe/network/peer-connections.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../samples.ts'
 
 const of = cluster()
 
 /** The peers that node1 must reach if etcd knows node2 at this URL; `node3` replaces the stopped one. */
-function toReach(url: string, { node1 = {}, node3 }: { node1?: Partial<ReachedHost>; node3?: HostSeen } = {}): string {
+function toReach(
+  url: string,
+  { node1 = {}, node3 }: { node1?: Partial<ReachedHost>; node3?: ObservedHost } = {},
+): string {
   const members = memberEntries(of).map((entry) => (entry.name === 'node2' ? { ...entry, peerUrls: [url] } : entry))
   const on = (name: string): ReachedHost => host(of, name, { etcd: etcd(of, name, { members }) })
-  const hosts = new Map<string, HostSeen>([
+  const hosts = new Map<string, ObservedHost>([
     ['node1', { ...on('node1'), ...node1 }],
     ['node2', on('node2')],
     ['node3', node3 ?? stopped(of, 'node3')],
@@ -39,7 +42,7 @@ test('a stopped or unhealthy member does not block the restart of another', () =
 test('a member that no other member reaches does not block a restart', () => {
   const members = memberEntries(of).map((entry, index) => ({ ...entry, peerUrls: [`http://10.0.0.${index + 1}:2380`] }))
   const toReachFrom = (connections: Record<string, string[]>): string => {
-    const hosts = of.nodes.map(({ name }): [string, HostSeen] => {
+    const hosts = of.nodes.map(({ name }): [string, ObservedHost] => {
       const peerConnections = connections[name]
       return [name, host(of, name, { etcd: etcd(of, name, { members, ...(peerConnections && { peerConnections }) }) })]
     })

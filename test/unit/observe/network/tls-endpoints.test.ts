@@ -7,7 +7,7 @@ import { DeployError } from '../../../../src/base/errors.ts'
 import type { Connection, Host } from '../../../../src/host/host.ts'
 import { makeLeaf } from '../../../../src/pki/leaf.ts'
 import type { KeyPair } from '../../../../src/pki/ca.ts'
-import { seeWire } from '../../../../src/observe/network/tls-endpoints.ts'
+import { observeWire } from '../../../../src/observe/network/tls-endpoints.ts'
 import { leafRequest, sampleCa } from '../../pki/samples.ts'
 import { cluster } from '../samples.ts'
 
@@ -66,7 +66,7 @@ const withAdmin = { credentials: admin, signal: new AbortController().signal }
 
 test('reads the certificates of both ports, and the metrics from the client port', async () => {
   const { of, node } = clusterAt(await listening(secure(server)), await listening(secure(peer)), 'mutual')
-  const seen = await seeWire(of, node, forwarding, withAdmin)
+  const seen = await observeWire(of, node, forwarding, withAdmin)
   expect(seen.server).toMatchObject({ kind: 'served', certificate: { serial: server.certificate.serial } })
   expect(seen.peer).toMatchObject({ kind: 'served', certificate: { serial: peer.certificate.serial } })
   expect(seen.metrics).toMatchObject({ kind: 'read', metrics: { activePeers: new Map([['b2', 1]]) } })
@@ -74,7 +74,7 @@ test('reads the certificates of both ports, and the metrics from the client port
 
 test('reads the certificates, but no metrics, without a client certificate', async () => {
   const { of, node } = clusterAt(await listening(secure(server)), await listening(secure(peer)), 'mutual')
-  const seen = await seeWire(of, node, forwarding, { ...withAdmin, credentials: undefined })
+  const seen = await observeWire(of, node, forwarding, { ...withAdmin, credentials: undefined })
   expect(seen.server).toMatchObject({ kind: 'served', certificate: { serial: server.certificate.serial } })
   expect(seen.peer).toMatchObject({ kind: 'served', certificate: { serial: peer.certificate.serial } })
   expect(seen.metrics).toMatchObject({ kind: 'not-seen', why: expect.stringContaining('pki/') as string })
@@ -84,14 +84,14 @@ test('connects directly if sshd allows no forwarding or is unreachable', async (
   const { of, node } = clusterAt(await listening(secure(server)), await listening(secure(peer)), 'mutual')
   const unreachable: Connection = { kind: 'unreachable', error: new Error('no answer') }
   for (const connection of [refusing, unreachable]) {
-    const seen = await seeWire(of, node, connection, withAdmin)
+    const seen = await observeWire(of, node, connection, withAdmin)
     expect([seen.server.kind, seen.peer.kind, seen.metrics.kind]).toEqual(['served', 'served', 'read'])
   }
 })
 
 test('reads the metrics without TLS if TLS is off', async () => {
   const { of, node } = clusterAt(await listening(createHttp(answer)), 1, 'off')
-  const seen = await seeWire(of, node, forwarding, withAdmin)
+  const seen = await observeWire(of, node, forwarding, withAdmin)
   expect(seen.metrics).toMatchObject({ kind: 'read' })
   expect([seen.server.kind, seen.peer.kind]).toEqual(['not-seen', 'not-seen'])
 })
@@ -99,7 +99,7 @@ test('reads the metrics without TLS if TLS is off', async () => {
 test('does not wait long for a member that accepts a connection, but never answers', async () => {
   const { of, node } = clusterAt(await listening(createServer(() => {})), await listening(secure(peer)), 'mutual')
   const begunMs = performance.now()
-  const seen = await seeWire(of, node, forwarding, withAdmin)
+  const seen = await observeWire(of, node, forwarding, withAdmin)
   expect(seen.server).toEqual({ kind: 'not-seen', why: 'no answer within 3 s' })
   expect(seen.peer.kind).toBe('served')
   expect(performance.now() - begunMs).toBeLessThan(5000)
@@ -108,7 +108,7 @@ test('does not wait long for a member that accepts a connection, but never answe
 test('a timeout of a direct connection does not end the process', async () => {
   const [client, peers] = [await listening(createServer(() => {})), await listening(createServer(() => {}))]
   const { of, node } = clusterAt(client, peers, 'mutual')
-  const seen = await seeWire(of, node, refusing, withAdmin)
+  const seen = await observeWire(of, node, refusing, withAdmin)
   expect(seen.server).toMatchObject({ kind: 'not-seen' })
   expect(seen.peer).toMatchObject({ kind: 'not-seen' })
 })
@@ -117,7 +117,7 @@ test('reports both errors if nothing listens on the ports', async () => {
   const free = await listening(createServer())
   await new Promise<void>((resolve) => open.pop()?.close(() => resolve()))
   const { of, node } = clusterAt(free, 1, 'mutual')
-  const seen = await seeWire(of, node, refusing, withAdmin)
+  const seen = await observeWire(of, node, refusing, withAdmin)
   expect(seen.server).toEqual({
     kind: 'not-seen',
     why: 'sshd on node1 does not forward connections; directly: ECONNREFUSED',
@@ -129,7 +129,7 @@ test('opens no direct connection once its time is over, because that would keep 
   const counting = () => createServer((socket) => socket.on('error', () => {}).end(String(++connections)))
   const { of, node } = clusterAt(await listening(counting()), await listening(counting()), 'mutual')
   const signal = AbortSignal.abort()
-  await expect(seeWire(of, node, refusing, { ...withAdmin, signal })).rejects.toThrow(/aborted/)
+  await expect(observeWire(of, node, refusing, { ...withAdmin, signal })).rejects.toThrow(/aborted/)
   await new Promise((resolve) => setTimeout(resolve, 100))
   expect(connections).toBe(0)
 })

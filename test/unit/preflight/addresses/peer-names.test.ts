@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { peerNameProblems } from '../../../../src/preflight/addresses/peer-names.ts'
-import type { HostSeen } from '../../../../src/observe/state.ts'
+import type { ObservedHost } from '../../../../src/observe/state.ts'
 import { cluster, host } from '../../observe/samples.ts'
 
 /** The messages for node2, which finds node1 at this address. */
 function messages(found: string, name = 'node1'): string[] {
   const of = cluster({ nodes: { node1: { address: name }, node2: { address: 'node2' }, node3: { address: 'node3' } } })
-  const at = (name: string, address: string, parts = {}): [string, HostSeen] => [
+  const at = (name: string, address: string, parts = {}): [string, ObservedHost] => [
     name,
     host(of, name, { addresses: [{ address, device: 'eth0' }], ...parts }),
   ]

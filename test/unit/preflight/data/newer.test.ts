@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
 import { checkNewerData } from '../../../../src/preflight/data/newer.ts'
-import type { FileSeen, HostSeen, ReachedHost } from '../../../../src/observe/state.ts'
+import type { ObservedFile, ObservedHost, ReachedHost } from '../../../../src/observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
-const folder: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
+const folder: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
 const files = new Map([['/var/lib/etcd/member', folder]])
 const withData = (name: string): ReachedHost => ({ ...stopped(of, name), files })
 const withoutData = (name: string): ReachedHost => ({ ...stopped(of, name), files: new Map() })
@@ -14,7 +14,7 @@ const withoutData = (name: string): ReachedHost => ({ ...stopped(of, name), file
 function kept(listed: readonly string[], unlisted: (name: string) => ReachedHost = withData): string[] {
   const members: MemberEntry[] = memberEntries(of).filter(({ name }) => listed.includes(name))
   const hosts = new Map(
-    of.nodes.map(({ name }): [string, HostSeen] => [
+    of.nodes.map(({ name }): [string, ObservedHost] => [
       name,
       listed.includes(name) ? host(of, name, { files, etcd: etcd(of, name, { members }) }) : unlisted(name),
     ]),
@@ -37,7 +37,7 @@ test('hosts without data can be added', () => {
 
 test('no command of the advice touches data that a process uses', () => {
   const members = memberEntries(of).filter(({ name }) => name === 'node3')
-  const hosts = new Map<string, HostSeen>([
+  const hosts = new Map<string, ObservedHost>([
     ['node1', withData('node1')],
     ['node3', host(of, 'node3', { files, etcd: etcd(of, 'node3', { members }) })],
   ])

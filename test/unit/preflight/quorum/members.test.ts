@@ -2,14 +2,14 @@ import { expect, test } from 'vitest'
 import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { checkQuorumToRemove } from '../../../../src/preflight/quorum/members.ts'
-import type { HostSeen, ObservedState } from '../../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 import { errorsOf } from '../../errors-of.ts'
 
 const of = cluster()
 
 /** The named members are healthy, and the others are down. */
-function seen(serving: readonly string[], members: MemberEntry[], down: HostSeen = away): ObservedState {
+function seen(serving: readonly string[], members: MemberEntry[], down: ObservedHost = away): ObservedState {
   const names = of.nodes.map(({ name }) => name)
   return {
     hosts: new Map(

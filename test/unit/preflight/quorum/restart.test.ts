@@ -3,7 +3,7 @@ import type { Change } from '../../../../src/engine/playbook.ts'
 import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { guard, checkStopWhileCorrupt, guardWhileCorrupt } from '../../../../src/preflight/quorum/restart.ts'
-import type { HostSeen, ObservedState } from '../../../../src/observe/state.ts'
+import type { ObservedHost, ObservedState } from '../../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 import { errorsOf, refusalOf } from '../../errors-of.ts'
 
@@ -28,7 +28,7 @@ function restart(name: string): Change<ObservedState> {
 }
 
 /** Healthy members, except the given ones. `members` is etcd's own list. */
-function seen(of: Cluster, others: Record<string, HostSeen> = {}, members = memberEntries(of)): ObservedState {
+function seen(of: Cluster, others: Record<string, ObservedHost> = {}, members = memberEntries(of)): ObservedState {
   return {
     hosts: new Map(
       of.nodes.map(({ name }) => {
@@ -39,12 +39,12 @@ function seen(of: Cluster, others: Record<string, HostSeen> = {}, members = memb
   }
 }
 
-const down = (name: string): HostSeen => stopped(three, name)
+const down = (name: string): ObservedHost => stopped(three, name)
 /** Its process runs, but does not answer, so it is unknown whether it votes. */
-const hung = (name: string): HostSeen => host(three, name, { etcd: undefined })
+const hung = (name: string): ObservedHost => host(three, name, { etcd: undefined })
 
 describe('a member may be stopped', () => {
-  test.each<[string, string, Record<string, HostSeen>]>([
+  test.each<[string, string, Record<string, ObservedHost>]>([
     ['if all members are healthy', 'node1', {}],
     ['if it is down itself', 'node3', { node3: down('node3') }],
     ['if it is down itself, even without quorum', 'node3', { node2: down('node2'), node3: down('node3') }],
@@ -62,7 +62,7 @@ describe('a member may be stopped', () => {
 })
 
 describe('a member may not be stopped, with exit code 3 and the arithmetic', () => {
-  test.each<[string, string, Record<string, HostSeen>, string]>([
+  test.each<[string, string, Record<string, ObservedHost>, string]>([
     [
       'another member is down',
       'node1',
@@ -130,7 +130,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
 })
 
 describe('while the alarm CORRUPT is active', () => {
-  const alarmed = (text: string, others: Record<string, HostSeen> = {}) =>
+  const alarmed = (text: string, others: Record<string, ObservedHost> = {}) =>
     seen(three, {
       ...Object.fromEntries(
         three.nodes.map(({ name }) => [name, host(three, name, { etcd: etcd(three, name, {}, { errors: [text] }) })]),

@@ -5,12 +5,12 @@ import { layoutOf } from '../../../../src/etcd/layout.ts'
 import type { Cluster, Endpoints } from '../../../../src/inventory/model.ts'
 import { changeBackLine } from '../../../../src/features/addresses/recorded.ts'
 import { progressOf } from '../../../../src/session/operation/registry.ts'
-import type { HostSeen, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
+import type { ObservedHost, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
 
-function seen(hosts: Record<string, HostSeen> = {}): ObservedState {
+function seen(hosts: Record<string, ObservedHost> = {}): ObservedState {
   return { hosts: new Map(of.nodes.map(({ name }) => [name, hosts[name] ?? host(of, name)])) }
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { FileSeen } from '../../../../../src/observe/state.ts'
+import type { ObservedFile } from '../../../../../src/observe/state.ts'
 import { removeBackupTimer } from '../../../../../src/features/backups/job/steps.ts'
 import { cluster, host } from '../../../observe/samples.ts'
 import { jobLayoutOf } from '../../../../../src/features/backups/job/layout.ts'
@@ -9,7 +9,7 @@ const of = cluster({
 })
 const at = jobLayoutOf(of)
 const secret = `${at.secrets}/pw`
-const file: FileSeen = { type: 'file', mode: 0o600, owner: 'root', group: 'root', size: 1, modifiedS: 0 }
+const file: ObservedFile = { type: 'file', mode: 0o600, owner: 'root', group: 'root', size: 1, modifiedS: 0 }
 
 function removed(paths: string[], keepsSecrets: boolean): string[] {
   const on = host(of, 'node1', { files: new Map(paths.map((path) => [path, file])) })

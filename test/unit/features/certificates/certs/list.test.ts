@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { certificateEntries } from '../../../../../src/features/certificates/certs/entries.ts'
-import type { SeenCertificate } from '../../../../../src/features/certificates/certs/entry.ts'
+import type { ObservedCertificate } from '../../../../../src/features/certificates/certs/entry.ts'
 import { dueEntries } from '../../../../../src/features/certificates/certs/list-json.ts'
 import type { Certificate } from '../../../../../src/pki/certificate.ts'
 import type { LeafKind } from '../../../../../src/pki/leaf.ts'
@@ -23,7 +23,7 @@ const issue = async (name: string, kind: LeafKind, days = 365): Promise<Certific
   return leaf.certificate
 }
 const newCa = { from: 'new', key: 'ecdsa-p256', subject: {}, notBefore, years: 10 } as const
-const shown = (seen: SeenCertificate[] = []) =>
+const shown = (seen: ObservedCertificate[] = []) =>
   certificateEntries(store, seen).map(({ use, name, state, generation, mismatches }) => [
     `${use} ${name}`.trim(),
     state,
@@ -80,7 +80,12 @@ describe('certificates in pki/', () => {
 })
 
 describe('comparison of pki/, disks and served certificates', () => {
-  const seen = (where: 'disk' | 'served', use: SeenCertificate['use'], certificate: Certificate, host = 'node1') => ({
+  const seen = (
+    where: 'disk' | 'served',
+    use: ObservedCertificate['use'],
+    certificate: Certificate,
+    host = 'node1',
+  ) => ({
     host,
     where,
     use,
@@ -156,7 +161,7 @@ describe('comparison of pki/, disks and served certificates', () => {
     await issue('app', 'client', 20)
     const revokedAt = notBefore.toISOString()
     await store.revoke([{ serial, revokedAt, reason: 'unspecified' }], { thisUpdate: notBefore, nextUpdate: notBefore })
-    const due = (seenOn: SeenCertificate[], days: number) =>
+    const due = (seenOn: ObservedCertificate[], days: number) =>
       dueEntries(certificateEntries(store, seenOn), days, new Date()).map(({ use, name }) => `${use} ${name}`)
     expect(due([], 10)).toEqual([])
     expect(due([], 30)).toEqual(['client app'])

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { certificateEntries } from '../../../../../src/features/certificates/certs/entries.ts'
-import { certificatesSeen } from '../../../../../src/features/certificates/certs/observe-certificates.ts'
+import { observedCertificates } from '../../../../../src/features/certificates/certs/observe-certificates.ts'
 import { layoutOf } from '../../../../../src/etcd/layout.ts'
 import type { Certificate } from '../../../../../src/pki/certificate.ts'
 import { bundleOf } from '../../../../../src/pki/certificate.ts'
 import type { LeafKind } from '../../../../../src/pki/leaf.ts'
 import type { PkiStore } from '../../../../../src/pki/store.ts'
-import type { WireSeen } from '../../../../../src/observe/network/tls-endpoints.ts'
-import type { HostSeen } from '../../../../../src/observe/state.ts'
+import type { ObservedWire } from '../../../../../src/observe/network/tls-endpoints.ts'
+import type { ObservedHost } from '../../../../../src/observe/state.ts'
 import { leafRequest } from '../../../pki/samples.ts'
 import { away, cluster, host } from '../../../observe/samples.ts'
 import { madePki, site } from './run.ts'
@@ -25,12 +25,12 @@ const issue = async (name: string, kind: LeafKind): Promise<Certificate> => {
   if (!leaf) throw new Error('nothing was issued')
   return leaf.certificate
 }
-const withFiles = (name: string, texts: Record<string, string>): HostSeen => {
+const withFiles = (name: string, texts: Record<string, string>): ObservedHost => {
   const about = { type: 'file' as const, mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0 }
   const files = new Map(Object.entries(texts).map(([path, text]) => [path, { ...about, text }]))
   return host(secured, name, { files })
 }
-const served = (server: Certificate, peer: Certificate): WireSeen => ({
+const served = (server: Certificate, peer: Certificate): ObservedWire => ({
   server: { kind: 'served', certificate: server },
   peer: { kind: 'served', certificate: peer },
   metrics: { kind: 'not-seen', why: '' },
@@ -51,7 +51,7 @@ describe('certificates on hosts', () => {
       [at.adminCert]: admin.pem,
     }
     const hosts = new Map([['node1', withFiles('node1', texts)]])
-    const { seen } = certificatesSeen(secured, { hosts }, new Map([['node1', served(server, peer)]]))
+    const { seen } = observedCertificates(secured, { hosts }, new Map([['node1', served(server, peer)]]))
     const entries = certificateEntries(store, seen)
     expect(entries.map((entry) => [entry.use, entry.name, entry.seen.length, entry.mismatches])).toEqual([
       ['CA', '1', 3, []],
@@ -66,7 +66,7 @@ describe('certificates on hosts', () => {
     const hosts = new Map([
       ['node1', withFiles('node1', { [at.clientCa]: bundleOf(store.trust().client), [at.peerCa]: store.ca(1).pem })],
     ])
-    const { seen } = certificatesSeen(secured, { hosts }, new Map())
+    const { seen } = observedCertificates(secured, { hosts }, new Map())
     expect(
       certificateEntries(store, seen).flatMap(({ name, mismatches }) => mismatches.map((line) => [name, line])),
     ).toEqual([['2', 'node1 does not trust it (peer-ca.crt)']])
@@ -74,12 +74,12 @@ describe('certificates on hosts', () => {
 
   test('reports certificates that could not be read', async () => {
     const server = await issue('node1', 'server')
-    const wire: WireSeen = { ...served(server, server), peer: { kind: 'not-seen', why: 'no answer within 3 s' } }
+    const wire: ObservedWire = { ...served(server, server), peer: { kind: 'not-seen', why: 'no answer within 3 s' } }
     const hosts = new Map([
       ['node1', withFiles('node1', {})],
       ['node2', away],
     ])
-    const { notSeen } = certificatesSeen(secured, { hosts }, new Map([['node1', wire]]))
+    const { notSeen } = observedCertificates(secured, { hosts }, new Map([['node1', wire]]))
     expect(notSeen).toEqual([
       { host: 'node1', what: 'the peer certificate that it serves', why: 'no answer within 3 s' },
       { host: 'node2', what: 'its files', why: 'no answer' },
@@ -95,7 +95,7 @@ describe('certificates on hosts', () => {
       ['node1', withFiles('node1', { [at.serverCert]: server.pem })],
       ['node2', withFiles('node2', { [at.serverCert]: old.pem })],
     ])
-    const { seen } = certificatesSeen(shared, { hosts }, new Map())
+    const { seen } = observedCertificates(shared, { hosts }, new Map())
     expect(certificateEntries(store, seen)[1]).toMatchObject({
       name: '@members',
       inPki: server,

@@ -4,12 +4,12 @@ import {
   deliveryWaves,
   untilReloadFails,
 } from '../../../../../src/features/clients/delivery/compare.ts'
-import type { DeliveredFile, DeliverySeen } from '../../../../../src/features/clients/delivery/read.ts'
+import type { DeliveredFile, ObservedDelivery } from '../../../../../src/features/clients/delivery/read.ts'
 import { madePki, site } from '../../certificates/certs/run.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 import { leafRequest, sampleCa } from '../../../pki/samples.ts'
 
-const empty: DeliverySeen = { files: new Map(), reloaded: undefined }
+const empty: ObservedDelivery = { files: new Map(), reloaded: undefined }
 const reloadWith = ['true']
 
 function readings(clients: Record<string, object>, seen = empty) {

@@ -7,12 +7,19 @@ import { managedHeader } from '../../../../../src/etcd/service/unit.ts'
 import type { Script } from '../../../../../src/host/host.ts'
 import type { Cluster, Paths } from '../../../../../src/inventory/model.ts'
 import { removeFiles, archiveData, disableMember } from '../../../../../src/features/cluster/down/steps.ts'
-import type { FileSeen, ReachedHost } from '../../../../../src/observe/state.ts'
+import type { ObservedFile, ReachedHost } from '../../../../../src/observe/state.ts'
 import type { DesiredState } from '../../../../../src/desired/state.ts'
 import { cluster, host, stopped } from '../../../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
-const folderSeen: FileSeen = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 1, modifiedS: 0 }
+const observedFolder: ObservedFile = {
+  type: 'directory',
+  mode: 0o700,
+  owner: 'etcd',
+  group: 'etcd',
+  size: 1,
+  modifiedS: 0,
+}
 const dated = /^member\.\d{4}-\d\d-\d\dT\d{6}Z$/
 
 let data: string
@@ -42,7 +49,7 @@ function changesOf(on: ReachedHost, purge: boolean) {
 
 const withData = (): ReachedHost => ({
   ...stopped(of, 'node1'),
-  files: new Map([[`${data}/member`, folderSeen]]),
+  files: new Map([[`${data}/member`, observedFolder]]),
   dataEntries: ['member', 'lost+found'],
   walEntries: ['member', 'lost+found'],
 })
@@ -89,8 +96,8 @@ describe.skipIf(process.platform !== 'linux')('removeFiles', () => {
       await writeFile(join(root, file), '')
     }
     const files = new Map([
-      [at.stateDir, folderSeen],
-      [at.wrapper, { ...folderSeen, type: 'file' as const, text: managedHeader(placed) }],
+      [at.stateDir, observedFolder],
+      [at.wrapper, { ...observedFolder, type: 'file' as const, text: managedHeader(placed) }],
     ])
     const want: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
     const [change = expect.fail()] = removeFiles.next(want, {
@@ -130,14 +137,14 @@ test('removeFiles keeps binaries of another cluster, and needs no change for the
   const placed = cluster()
   const at = layoutOf(placed)
   const want: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
-  const sums = (owner: string): [string, FileSeen] => [
+  const sums = (owner: string): [string, ObservedFile] => [
     at.binarySums,
-    { ...folderSeen, type: 'file', text: `# Managed by etcd-deploy for cluster ${owner}; x\n# etcd 3.6.16\n` },
+    { ...observedFolder, type: 'file', text: `# Managed by etcd-deploy for cluster ${owner}; x\n# etcd 3.6.16\n` },
   ]
-  const removal = (...files: [string, FileSeen][]) =>
+  const removal = (...files: [string, ObservedFile][]) =>
     removeFiles.next(want, { hosts: new Map([['node1', { ...stopped(placed, 'node1'), files: new Map(files) }]]) })[0]
   expect(removal(sums('events'))).toBeUndefined()
-  expect(removal(sums('events'), [at.stateDir, folderSeen])?.script.args).not.toContain(at.binarySums)
+  expect(removal(sums('events'), [at.stateDir, observedFolder])?.script.args).not.toContain(at.binarySums)
   expect(removal(sums(placed.name))?.script.args).toContain(at.binarySums)
 })
 
@@ -146,9 +153,9 @@ test('removeFiles keeps an etcdctl that another program has installed in place o
   const at = layoutOf(placed)
   const want: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
   const removal = (text: string) => {
-    const wrapper = { ...folderSeen, type: 'file' as const, text }
+    const wrapper = { ...observedFolder, type: 'file' as const, text }
     const files = new Map([
-      [at.stateDir, folderSeen],
+      [at.stateDir, observedFolder],
       [at.wrapper, wrapper],
     ])
     return removeFiles.next(want, { hosts: new Map([['node1', { ...stopped(placed, 'node1'), files }]]) })[0]
@@ -158,7 +165,7 @@ test('removeFiles keeps an etcdctl that another program has installed in place o
 })
 
 test('disableMember changes only members that run or would start at the next boot', () => {
-  const unitFile = new Map([[layoutOf(of).unit, { ...folderSeen, type: 'file' as const }]])
+  const unitFile = new Map([[layoutOf(of).unit, { ...observedFolder, type: 'file' as const }]])
   const want: DesiredState = { cluster: of, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
   const hosts = new Map([
     ['node1', host(of, 'node1', { files: unitFile })],
