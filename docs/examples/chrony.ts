@@ -53,8 +53,8 @@ function chronyOf(host: ReachedHost): Chrony {
 const timeServers: Step<DesiredState, ObservedState> = {
   name: 'time servers',
   probe,
-  next: (_, seen) =>
-    reachedHosts(seen).flatMap(([host, on]): Change<ObservedState>[] => {
+  next: (_, observed) =>
+    reachedHosts(observed).flatMap(([host, on]): Change<ObservedState>[] => {
       const { installed, folder, dropIn: found } = chronyOf(on)
       if (!installed || folder === undefined || found === dropIn) return []
       const file = textFile(`${folder}/etcd-deploy.conf`, dropIn, { mode: 0o644, owner: 'root', group: 'root' })
@@ -77,8 +77,8 @@ const timeServers: Step<DesiredState, ObservedState> = {
 export default definePlaybook({
   name: 'chrony',
   about: 'hosts',
-  check: (_, seen) =>
-    reachedHosts(seen).flatMap(([host, on]) => {
+  check: (_, observed) =>
+    reachedHosts(observed).flatMap(([host, on]) => {
       const { installed, folder } = chronyOf(on)
       if (!installed)
         return [

@@ -122,8 +122,8 @@ function nextAction(disk: Disk): { what: string; why: string; text: string; resu
 const dataDisk: Step<DesiredState, ObservedState> = {
   name: 'data disk',
   probe,
-  next: (_, seen) =>
-    reachedHosts(seen).flatMap(([host, on]): Change<ObservedState>[] => {
+  next: (_, observed) =>
+    reachedHosts(observed).flatMap(([host, on]): Change<ObservedState>[] => {
       const action = nextAction(diskOf(on))
       if (action === undefined) return []
       const { what, why, text, result } = action
@@ -145,8 +145,8 @@ const dataDisk: Step<DesiredState, ObservedState> = {
 export default definePlaybook({
   name: 'data-disk',
   about: 'hosts',
-  check: (_, seen) =>
-    reachedHosts(seen).flatMap(([host, on]) => {
+  check: (_, observed) =>
+    reachedHosts(observed).flatMap(([host, on]) => {
       const obstacle = obstacleOf(diskOf(on))
       if (obstacle !== undefined) return [errorOn(host, obstacle)]
       // `space` has an entry for each directory that the inventory gives to this member.

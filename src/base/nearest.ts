@@ -1,10 +1,10 @@
 /** Returns the candidate that is most similar to a mistyped word, or undefined if none is similar enough. */
 export function nearest(word: string, candidates: Iterable<string>): string | undefined {
-  const wanted = word.toLowerCase()
+  const typed = word.toLowerCase()
   let best: string | undefined
-  let bestDistance = Math.max(2, Math.floor(wanted.length / 3)) + 1
+  let bestDistance = Math.max(2, Math.floor(typed.length / 3)) + 1
   for (const candidate of candidates) {
-    const distance = editDistance(wanted, candidate.toLowerCase())
+    const distance = editDistance(typed, candidate.toLowerCase())
     if (distance < bestDistance && distance < candidate.length) {
       best = candidate
       bestDistance = distance

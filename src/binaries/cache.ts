@@ -90,9 +90,9 @@ export async function stampOf(path: string): Promise<Stamp> {
   return { size, mtimeMs }
 }
 
-async function isUnchanged(path: string, wanted: Stamp): Promise<boolean> {
-  const seen = await stampOf(path).catch(() => undefined)
-  return seen !== undefined && seen.size === wanted.size && seen.mtimeMs === wanted.mtimeMs
+async function isUnchanged(path: string, expected: Stamp): Promise<boolean> {
+  const current = await stampOf(path).catch(() => undefined)
+  return current !== undefined && current.size === expected.size && current.mtimeMs === expected.mtimeMs
 }
 
 async function parseEntry(path: string): Promise<Entry | undefined> {
@@ -126,8 +126,8 @@ async function sweep(cache: string): Promise<void> {
   const used = entries.flatMap((entry) => Object.values(entry?.files ?? {}).map((file) => file.path))
   for (const name of names.filter((each) => !each.endsWith('.json'))) {
     const path = join(cache, name)
-    const seen = await stat(path).catch(() => undefined)
-    if (seen === undefined || Date.now() - seen.mtimeMs < dayMs) continue
+    const stats = await stat(path).catch(() => undefined)
+    if (stats === undefined || Date.now() - stats.mtimeMs < dayMs) continue
     if (used.some((file) => file.startsWith(`${path}/`))) continue
     await rm(path, { recursive: true, force: true })
   }

@@ -21,10 +21,10 @@ export async function downloadRelease(
   const entry = await fillFolder(cache, key, async (folder) => {
     const web = await openWeb(request.signal)
     try {
-      const wanted = await expectedSums(web, urls.sums, file, source.sha256?.toLowerCase())
+      const expected = await expectedSums(web, urls.sums, file, source.sha256?.toLowerCase())
       const tarball = join(folder, 'release.tar.gz')
       const { sha256, size } = await web.save(urls.tarball, tarball, request.onProgress ?? (() => {}))
-      for (const { sum, from } of wanted) {
+      for (const { sum, from } of expected) {
         if (sha256 === sum) continue
         throw new DeployError({
           code: 'checksum-mismatch',
@@ -64,10 +64,10 @@ async function expectedSums(
   file: string,
   pinned: string | undefined,
 ): Promise<ExpectedSum[]> {
-  const wanted: ExpectedSum[] = pinned === undefined ? [] : [{ sum: pinned, from: "the inventory's sha256" }]
-  if (url === undefined) return wanted
+  const expected: ExpectedSum[] = pinned === undefined ? [] : [{ sum: pinned, from: "the inventory's sha256" }]
+  if (url === undefined) return expected
   const sums = await web.text(url, { absenceIsFine: pinned !== undefined })
-  if (sums === undefined) return wanted
+  if (sums === undefined) return expected
   const sum = sumOf(sums, file)
   if (sum === undefined)
     throw new DeployError({
@@ -81,5 +81,5 @@ async function expectedSums(
           : []),
       ],
     })
-  return [...wanted, { sum, from: 'SHA256SUMS' }]
+  return [...expected, { sum, from: 'SHA256SUMS' }]
 }

@@ -6,14 +6,14 @@ export function goVersion(program: Buffer, start: string): string | undefined {
   const isLittleEndian = program[5] === 1
   const view = new DataView(program.buffer, program.byteOffset, program.length)
   const words = new BigUint64Array(program.buffer.slice(program.byteOffset, program.byteOffset + (program.length & ~7)))
-  const wanted = new BigUint64Array(1)
+  const expected = new BigUint64Array(1)
   let at = program.indexOf(start)
   // The string itself comes first. Paths of source files, which also hold the version, follow by the hundred.
   for (let tried = 0; at !== -1 && tried < 10; tried++, at = program.indexOf(start, at + 1)) {
     const address = addressOf(view, at, isLittleEndian)
     if (address === undefined) continue
-    new DataView(wanted.buffer).setBigUint64(0, address, isLittleEndian)
-    const pointer = words.indexOf(wanted[0] ?? 0n)
+    new DataView(expected.buffer).setBigUint64(0, address, isLittleEndian)
+    const pointer = words.indexOf(expected[0] ?? 0n)
     if (pointer === -1 || pointer + 1 === words.length) continue
     const length = view.getBigUint64(pointer * 8 + 8, isLittleEndian)
     const text = program.toString('latin1', at, at + Math.min(Number(length), 32))

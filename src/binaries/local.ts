@@ -18,20 +18,20 @@ export async function fromTarball(
 ): Promise<Entry['files']> {
   const path = resolve(source.path)
   const stamp = await stampOrRefuse(path)
-  const wanted = source.sha256?.toLowerCase()
+  const expected = source.sha256?.toLowerCase()
   const key = `${version}-${arch}-file-${shortHash(path)}`
   const known = await readEntry(cache, key)
   const unchanged = known?.tarball?.stamp?.size === stamp.size && known.tarball.stamp.mtimeMs === stamp.mtimeMs
-  if (known !== undefined && unchanged && (wanted ?? known.tarball?.sha256) === known.tarball?.sha256)
+  if (known !== undefined && unchanged && (expected ?? known.tarball?.sha256) === known.tarball?.sha256)
     return known.files
   const sha256 = await sha256Of(path, signal)
-  if (wanted !== undefined && sha256 !== wanted)
+  if (expected !== undefined && sha256 !== expected)
     throw new DeployError({
       code: 'checksum-mismatch',
       message: `${path} is not the file that the inventory's sha256 names`,
       tried: `sha256 of ${path}`,
       answered: sha256,
-      next: `The inventory has ${wanted}: use that file, or correct \`sha256\`.`,
+      next: `The inventory has ${expected}: use that file, or correct \`sha256\`.`,
     })
   const entry = await fillFolder(cache, key, async (folder) => {
     const files = await unpack({ tarball: path, folder, version, arch, signal })

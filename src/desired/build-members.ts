@@ -21,7 +21,7 @@ import { desiredFeatureFiles } from './feature-files.ts'
 
 export interface WorkOut {
   cluster: Cluster
-  seen: ObservedState
+  observed: ObservedState
   formation: Formation
   /** Undefined in `plan` if `pki/` does not exist yet: placeholders are used instead. */
   store: PkiStore | undefined
@@ -35,7 +35,7 @@ export interface WorkOut {
 
 /** Computes the files of each reachable host from the inventory, `pki/` and the facts about the host. */
 export function desiredMembers(input: WorkOut): ReadonlyMap<NodeName, DesiredMember> {
-  const hosts = new Map(reachedHosts(input.seen))
+  const hosts = new Map(reachedHosts(input.observed))
   return new Map(
     input.cluster.nodes.flatMap((node) => {
       const host = hosts.get(node.name)

@@ -17,8 +17,8 @@ export function allowedRequest(request: NamedRequest, ca: Certificate): NamedReq
 }
 
 /** Refuses a new CA that does not allow the names and addresses that members need, before the rotation begins. */
-export function refuseForbiddingCa(cluster: Cluster, seen: ObservedState, ca: Certificate): void {
-  const requests = leafRequests(cluster, new Map(reachedHosts(seen)))
+export function refuseForbiddingCa(cluster: Cluster, observed: ObservedState, ca: Certificate): void {
+  const requests = leafRequests(cluster, new Map(reachedHosts(observed)))
   refuseForbidden(
     requests.map((request) => allowedRequest(request, ca)),
     ca,

@@ -70,12 +70,12 @@ export class ClusterPki {
   }
 
   /** Returns the certificates that are missing, have expired or differ from what the inventory or the current stage requires. */
-  due(store: PkiStore, seen: ObservedState, cluster = this.#cluster): NamedRequest[] {
+  due(store: PkiStore, observed: ObservedState, cluster = this.#cluster): NamedRequest[] {
     const { renewal, replacesRevoked } = this.#options
-    const hosts = new Map(reachedHosts(seen))
+    const hosts = new Map(reachedHosts(observed))
     const mayName = new Set(unsettledAddresses(cluster, hosts))
     const ca = store.ca()
-    const now = new Date(hostsClockMs(seen, Date.now(), cluster.tls.leafDays))
+    const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
     const requests = leafRequests(cluster, hosts).map((request) => allowedRequest(request, ca))
     return requests.filter((request) => {
       if (isClientRevoked(store, request)) return false
@@ -95,12 +95,12 @@ export class ClusterPki {
   }
 
   /** Like `due`, but refuses certificates that members would reject, before any is issued. */
-  async #issuable(store: PkiStore, seen: ObservedState, cluster = this.#cluster): Promise<NamedRequest[]> {
-    const due = this.due(store, seen, cluster)
+  async #issuable(store: PkiStore, observed: ObservedState, cluster = this.#cluster): Promise<NamedRequest[]> {
+    const due = this.due(store, observed, cluster)
     refuseForbidden(due, store.ca())
     if (due.length > 0) {
-      refuseWrongClock(seen, shortest(due))
-      refuseClockBefore(store.ca(), seen, Date.now())
+      refuseWrongClock(observed, shortest(due))
+      refuseClockBefore(store.ca(), observed, Date.now())
     }
     return due
   }
@@ -116,9 +116,11 @@ export class ClusterPki {
   }
 
   /** Describes what `write` would create. */
-  async toBeMade(store: PkiStore | undefined, seen: ObservedState): Promise<string[]> {
+  async toBeMade(store: PkiStore | undefined, observed: ObservedState): Promise<string[]> {
     const due =
-      store === undefined ? leafRequests(this.#cluster, new Map(reachedHosts(seen))) : await this.#issuable(store, seen)
+      store === undefined
+        ? leafRequests(this.#cluster, new Map(reachedHosts(observed)))
+        : await this.#issuable(store, observed)
     const revokes = listedRevocations(this.#cluster, store).length === 0 ? [] : [revoking]
     return [...(store === undefined ? [makingCa] : []), ...(due.length === 0 ? [] : [issuing(due)]), ...revokes]
   }
@@ -126,27 +128,27 @@ export class ClusterPki {
   /** Writes the CA, the certificates and the ID of a formed cluster to `pki/`, before any host changes. */
   async write(
     opened: PkiStore | undefined,
-    seen: ObservedState,
+    observed: ObservedState,
     formation: Formation,
     cluster = this.#cluster,
   ): Promise<PkiStore> {
     const { leafDays, mode } = this.#cluster.tls
-    if (opened === undefined && mode !== 'off') refuseWrongClock(seen, leafDays)
+    if (opened === undefined && mode !== 'off') refuseWrongClock(observed, leafDays)
     // The ID of a new cluster is recorded only after its members have started.
     if (opened !== undefined && formation.kind === 'bootstrap') refuseUnwritable(opened.folder, 'the ID of the cluster')
-    const store = opened ?? (await this.#task(makingCa, () => this.#create(issueTimes(seen, Date.now(), leafDays))))
+    const store = opened ?? (await this.#task(makingCa, () => this.#create(issueTimes(observed, Date.now(), leafDays))))
     this.#store = Promise.resolve(store)
-    const due = await this.#issuable(store, seen, cluster)
-    this.#isRepair ??= formation.kind === 'formed' && !areAllHealthy(cluster, seen)
+    const due = await this.#issuable(store, observed, cluster)
+    this.#isRepair ??= formation.kind === 'formed' && !areAllHealthy(cluster, observed)
     if (due.length > 0 && !(await this.#postponesClients(store, due))) {
-      const times = issueTimes(seen, Date.now(), shortest(due))
+      const times = issueTimes(observed, Date.now(), shortest(due))
       await this.#task(issuing(due), () => store.issue(due.map((request) => ({ ...request, ...times }))))
     }
     const listed = listedRevocations(this.#cluster, store)
     if (listed.length > 0) await this.#task(revoking, () => store.revoke(listed, crlTimes(this.#cluster, new Date())))
     if (opened !== undefined && this.listIsDue(store))
       await this.#task('renew the revocation list', () => store.renewCrl(crlTimes(this.#cluster, new Date())))
-    const unremembered = this.unremembered(store, seen, formation)
+    const unremembered = this.unremembered(store, observed, formation)
     if (unremembered !== undefined) await store.rememberFormed({ ...unremembered, formedAt: new Date() })
     return store
   }
@@ -169,10 +171,10 @@ export class ClusterPki {
   }
 
   /** Returns the ID of a cluster that all hosts have recorded, but not `pki/`: a run may have been killed in between. */
-  unremembered(store: PkiStore | undefined, seen: ObservedState, formation: Formation): Remembered | undefined {
+  unremembered(store: PkiStore | undefined, observed: ObservedState, formation: Formation): Remembered | undefined {
     if (formation.kind !== 'formed' || formation.clusterId === undefined || store?.formed !== undefined)
       return undefined
-    const everyHostKnows = this.#cluster.nodes.every(({ name }) => reached(seen, name)?.formed !== undefined)
+    const everyHostKnows = this.#cluster.nodes.every(({ name }) => reached(observed, name)?.formed !== undefined)
     return everyHostKnows ? { clusterId: formation.clusterId, token: formation.token } : undefined
   }
 
@@ -186,9 +188,9 @@ export class ClusterPki {
 }
 
 /** Whether a member or client could not connect with a certificate that another tool has issued. */
-function lacksNeeded(certificate: Certificate, { spare = [], ...wanted }: NamedRequest): boolean {
-  if (wanted.allowedCns?.includes(certificate.name.cn ?? '') === false) return true
-  return [...wanted.dnsNames, ...wanted.ipAddresses].some(
+function lacksNeeded(certificate: Certificate, { spare = [], ...desired }: NamedRequest): boolean {
+  if (desired.allowedCns?.includes(certificate.name.cn ?? '') === false) return true
+  return [...desired.dnsNames, ...desired.ipAddresses].some(
     (name) => !namesHost(certificate, name) && !spare.includes(name),
   )
 }

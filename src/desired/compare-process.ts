@@ -33,11 +33,11 @@ export function describeDifferences(running: ObservedProcess, member: DesiredMem
       if (name === replacedBinary) return 'its binary was replaced after it was started'
       if (name === 'DEPLOYED_UNIT') return 'it was started with other settings of its unit'
       if (name === 'DEPLOYED_TRUST') return 'it trusts the previous CA bundle'
-      const [now, wanted] = [running.environment[name], member.environment[name]]
-      if (now === undefined) return `it runs without ${name}=${wanted}`
-      return wanted === undefined
+      const [now, desired] = [running.environment[name], member.environment[name]]
+      if (now === undefined) return `it runs without ${name}=${desired}`
+      return desired === undefined
         ? `it runs with ${name}=${now}, which is no longer set`
-        : `it runs with ${name}=${now} instead of ${wanted}`
+        : `it runs with ${name}=${now} instead of ${desired}`
     })
     .join('; ')
 }

@@ -20,66 +20,67 @@ export function bytesContent(bytes: Uint8Array): Extract<FilePut['content'], { k
 }
 
 /** Returns how the file on the host differs from the desired one, or undefined. */
-function difference(seen: ObservedFile | undefined, want: DesiredFile): string | undefined {
-  if (seen === undefined) return 'missing'
-  if (seen.sha256 !== want.content.sha256) return 'differs'
-  if (seen.mode !== want.mode) return `mode ${octal(seen.mode)} instead of ${octal(want.mode)}`
-  if (seen.owner !== want.owner || seen.group !== want.group)
-    return `owner ${seen.owner}:${seen.group} instead of ${want.owner}:${want.group}`
+function difference(observed: ObservedFile | undefined, desired: DesiredFile): string | undefined {
+  if (observed === undefined) return 'missing'
+  if (observed.sha256 !== desired.content.sha256) return 'differs'
+  if (observed.mode !== desired.mode) return `mode ${octal(observed.mode)} instead of ${octal(desired.mode)}`
+  if (observed.owner !== desired.owner || observed.group !== desired.group)
+    return `owner ${observed.owner}:${observed.group} instead of ${desired.owner}:${desired.group}`
   return undefined
 }
 
-export function differing(host: ReachedHost, wants: readonly DesiredFile[]): DesiredFile[] {
-  return wants.filter((want) => difference(host.files.get(want.path), want) !== undefined)
+export function differing(host: ReachedHost, desiredFiles: readonly DesiredFile[]): DesiredFile[] {
+  return desiredFiles.filter((desired) => difference(host.files.get(desired.path), desired) !== undefined)
 }
 
 /** Returns a change that installs several files at once: either all or none. */
 export function putFiles(
-  seen: ObservedState,
+  observed: ObservedState,
   host: NodeName,
   what: string,
-  wants: readonly DesiredFile[],
+  desiredFiles: readonly DesiredFile[],
 ): Change<ObservedState> {
-  const on = reached(seen, host)
-  const reasons = wants.flatMap((want) => {
-    const reason = difference(on?.files.get(want.path), want)
-    return reason === undefined ? [] : [`${want.path} ${reason}`]
+  const on = reached(observed, host)
+  const reasons = desiredFiles.flatMap((desired) => {
+    const reason = difference(on?.files.get(desired.path), desired)
+    return reason === undefined ? [] : [`${desired.path} ${reason}`]
   })
-  const diff = diffOf(on, wants)
+  const diff = diffOf(on, desiredFiles)
   return {
     host,
     what,
     why: reasons.join(', '),
     ...(diff === '' ? {} : { diff }),
-    script: { text: 'install_files', files: wants },
+    script: { text: 'install_files', files: desiredFiles },
     timeoutMs: 120_000,
-    predict: (before) => withHost(before, host, (now) => ({ files: withInstalled(now, wants) })),
+    predict: (before) => withHost(before, host, (now) => ({ files: withInstalled(now, desiredFiles) })),
   }
 }
 
 /** Predicts the files of a host after the installation of these. */
-export function withInstalled(host: ReachedHost, wants: readonly DesiredFile[]): ReachedHost['files'] {
-  return new Map([...host.files, ...wants.map((want) => [want.path, onceInstalled(want)] as const)])
+export function withInstalled(host: ReachedHost, desiredFiles: readonly DesiredFile[]): ReachedHost['files'] {
+  return new Map([...host.files, ...desiredFiles.map((desired) => [desired.path, onceInstalled(desired)] as const)])
 }
 
 /** Predicts the observed state of a file after its installation. */
-export function onceInstalled(want: DesiredFile): ObservedFile {
-  const { content, mode, owner, group } = want
+export function onceInstalled(desired: DesiredFile): ObservedFile {
+  const { content, mode, owner, group } = desired
   const size = content.kind === 'bytes' ? content.bytes.length : content.size
-  const text = want.shows === 'text' && content.kind === 'bytes' ? { text: Buffer.from(content.bytes).toString() } : {}
+  const text =
+    desired.shows === 'text' && content.kind === 'bytes' ? { text: Buffer.from(content.bytes).toString() } : {}
   return { type: 'file', mode, owner, group, size, modifiedS: 0, sha256: content.sha256, ...text }
 }
 
-export function diffOf(host: ReachedHost | undefined, wants: readonly DesiredFile[]): string {
-  return wants.map((want) => fileDiff(host?.files.get(want.path), want)).join('')
+export function diffOf(host: ReachedHost | undefined, desiredFiles: readonly DesiredFile[]): string {
+  return desiredFiles.map((desired) => fileDiff(host?.files.get(desired.path), desired)).join('')
 }
 
-function fileDiff(seen: ObservedFile | undefined, want: DesiredFile): string {
-  const { content, shows } = want
+function fileDiff(observed: ObservedFile | undefined, desired: DesiredFile): string {
+  const { content, shows } = desired
   if (content.kind === 'file' || shows === 'binary') return ''
   // The reason of the change already says that it differs. A diff of secrets or certificates would not help.
   if (shows === 'secret' || shows === 'certificate') return ''
-  return unifiedDiff(want.path, seen?.text ?? '', Buffer.from(content.bytes).toString())
+  return unifiedDiff(desired.path, observed?.text ?? '', Buffer.from(content.bytes).toString())
 }
 
 function octal(mode: number): string {

@@ -9,16 +9,16 @@ import { durationText, offsetsOf, slowestClockMs, type Offset } from '../observe
  * Returns the validity of new certificates. It begins early enough for the clocks of all hosts, and the number of days is counted from the
  * hosts' time, as the controller's clock may be wrong.
  */
-export function issueTimes(seen: ObservedState, controllerMs: number, days: number): IssueTimes {
+export function issueTimes(observed: ObservedState, controllerMs: number, days: number): IssueTimes {
   return {
-    notBefore: backdated(slowestClockMs(seen, controllerMs)),
-    daysFrom: backdated(hostsClockMs(seen, controllerMs, days)),
+    notBefore: backdated(slowestClockMs(observed, controllerMs)),
+    daysFrom: backdated(hostsClockMs(observed, controllerMs, days)),
   }
 }
 
 /** Returns the time of the slowest clock among the hosts that agree. */
-export function hostsClockMs(seen: ObservedState, controllerMs: number, days: number): number {
-  const right = rightClocks(seen, toleratedMs(days)).filter((clock) => clock !== controller)
+export function hostsClockMs(observed: ObservedState, controllerMs: number, days: number): number {
+  const right = rightClocks(observed, toleratedMs(days)).filter((clock) => clock !== controller)
   return right.length === 0 ? controllerMs : controllerMs + Math.min(...right.map(({ least }) => least))
 }
 
@@ -26,10 +26,10 @@ export function hostsClockMs(seen: ObservedState, controllerMs: number, days: nu
  * Refuses to issue certificates if a clock is so wrong that a host would reject them, or that the controller could not recognise expired
  * ones. A host whose clock is slow is no problem, as the certificates begin early enough for it.
  */
-export function refuseWrongClock(seen: ObservedState, days: number): void {
+export function refuseWrongClock(observed: ObservedState, days: number): void {
   const tolerated = toleratedMs(days)
-  const hosts = offsetsOf(seen)
-  const right = rightClocks(seen, tolerated)
+  const hosts = offsetsOf(observed)
+  const right = rightClocks(observed, tolerated)
   if (!right.includes(controller)) {
     const { least, most } = { least: Math.min(...right.map((each) => each.least)), most: Math.max(...right.map((each) => each.most)) } // prettier-ignore
     const way = least > 0 ? `${durationText(least)} behind` : `${durationText(-most)} ahead of`
@@ -53,8 +53,12 @@ export function refuseWrongClock(seen: ObservedState, days: number): void {
 }
 
 /** Refuses to issue certificates if the CA is not valid yet by the clock of a host, which would reject them all. */
-export function refuseClockBefore(ca: Pick<Certificate, 'notBefore'>, seen: ObservedState, controllerMs: number): void {
-  const errors = offsetsOf(seen)
+export function refuseClockBefore(
+  ca: Pick<Certificate, 'notBefore'>,
+  observed: ObservedState,
+  controllerMs: number,
+): void {
+  const errors = offsetsOf(observed)
     .filter(({ most }) => controllerMs + most < ca.notBefore.getTime())
     .map(
       ({ name, most }) =>
@@ -81,8 +85,8 @@ const controller: Offset = { name: '', least: 0, most: 0 }
  * Returns the clocks that agree: all hosts if they agree, as hosts are synchronised more often than a personal computer, else the largest
  * group. Of two equally large groups, the one with the controller is used.
  */
-function rightClocks(seen: ObservedState, tolerated: number): Offset[] {
-  const hosts = offsetsOf(seen)
+function rightClocks(observed: ObservedState, tolerated: number): Offset[] {
+  const hosts = offsetsOf(observed)
   const agreeing = (with_: Offset, among: readonly Offset[]): Offset[] =>
     among.filter((other) => Math.max(with_.least - other.most, other.least - with_.most) <= tolerated)
   const all = [controller, ...hosts]

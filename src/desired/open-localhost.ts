@@ -11,9 +11,9 @@ export function withOpenLocalhost(cluster: Cluster, node: Node, host: ReachedHos
   )
 }
 
-export function openLocalhostProblems(cluster: Cluster, seen: ObservedState): Problem[] {
+export function openLocalhostProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   return cluster.nodes.flatMap((node) => {
-    const host = reached(seen, node.name)
+    const host = reached(observed, node.name)
     const open = host === undefined ? [] : openPorts(cluster, node, host)
     if (open.length === 0) return []
     const keys = open.map((kind) => `${kind}.listen`).join(' and ')

@@ -14,20 +14,20 @@ import { reached, type ObservedState } from '../observe/state.ts'
  */
 export function membersToRecord(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   before: readonly RecordedMember[] = [],
 ): RecordedMember[] {
   const { nodes } = cluster
   const others = before.filter((member) => !nodes.some((node) => isSameMember(node, member)))
   return [
-    ...nodes.filter((node) => mayBeMember(cluster, node, seen)).map(recorded),
-    ...others.filter((member) => mayStillBeMember(cluster, member, seen)),
+    ...nodes.filter((node) => mayBeMember(cluster, node, observed)).map(recorded),
+    ...others.filter((member) => mayStillBeMember(cluster, member, observed)),
   ]
 }
 
 /** Returns false only if etcd reports its members and this is not one of them. The inventory need not contain the member. */
-export function mayStillBeMember(cluster: Cluster, member: RecordedMember, seen: ObservedState): boolean {
-  return mayBeMember({ ...cluster, nodes: [...cluster.nodes, member] }, member, seen)
+export function mayStillBeMember(cluster: Cluster, member: RecordedMember, observed: ObservedState): boolean {
+  return mayBeMember({ ...cluster, nodes: [...cluster.nodes, member] }, member, observed)
 }
 
 /**
@@ -38,11 +38,11 @@ export function isNoMemberYet(
   cluster: Cluster,
   node: Node,
   members: readonly Node[] | undefined,
-  seen: ObservedState,
+  observed: ObservedState,
 ): boolean {
   if (members === undefined || members.length === 0 || members.some((member) => isSameMember(node, member)))
     return false
-  const on = reached(seen, node.name)
+  const on = reached(observed, node.name)
   return on === undefined || (on.formed === undefined && !on.unit.loaded && isVacant(clusterOn(cluster, node), on))
 }
 
@@ -81,9 +81,9 @@ export function membersByCertificate(cluster: Cluster, store: PkiStore): Recorde
 }
 
 /** Whether the member's host answered, does not run the member and does not start it at boot. */
-export function isObservedStopped(cluster: Cluster, seen: ObservedState, member: RecordedMember): boolean {
+export function isObservedStopped(cluster: Cluster, observed: ObservedState, member: RecordedMember): boolean {
   return cluster.nodes.some((node) => {
-    const on = reached(seen, node.name)
+    const on = reached(observed, node.name)
     if (on === undefined || on.process !== undefined || on.unit.enabled) return false
     return isSamePlace(node, member) || on.addresses.some(({ address }) => address === member.peer.address)
   })

@@ -24,14 +24,14 @@ export async function runLocked<W, S, T>(
   let waves = 0
 
   await refresh()
-  refuse(context, provider.check(seen()))
-  const want = await prepare()
+  refuse(context, provider.check(observed()))
+  const desired = await prepare()
   const { intent } = context
   if (intent !== undefined) await writeRecord(intent, context)
-  const first = stageAt(stages, want, seen())
+  const first = stageAt(stages, desired, observed())
   for (let index = first; index < stages.length; index++) {
     const stage = stages[index] as Stage<W, S, T>
-    const begun = index === first && stage.begun?.(want, seen()) === true
+    const begun = index === first && stage.begun?.(desired, observed()) === true
     const before = stages[index - 1]
     if (before?.pause !== undefined && !begun) {
       const isPassed = passesPause(before, index === first)
@@ -41,7 +41,7 @@ export async function runLocked<W, S, T>(
   }
   for (const { optional } of stages) if (optional !== undefined) await tryOptional(optional)
   if (intent !== undefined && intent.stays !== true) await endIntent(intent, context)
-  return { seen: seen() }
+  return { observed: observed() }
 
   async function reach(stage: Stage<W, S, T>): Promise<void> {
     const { emit } = context
@@ -72,31 +72,31 @@ export async function runLocked<W, S, T>(
     let waits = 0
     for (;;) {
       context.signal.throwIfAborted()
-      const { wave, want } = await plan(stage)
+      const { wave, desired } = await plan(stage)
       if (wave.length === 0) {
-        if (stage.waitUntilReached !== true || stage.reached(want, seen())) return
+        if (stage.waitUntilReached !== true || stage.reached(desired, observed())) return
         if (++waits === maxWaits) throw notReached(stage.name)
         await sleep(waitMs, undefined, { signal: context.signal }).catch(() => {})
         markStale()
         continue
       }
       const down = wave.find((change) => change.takesDown !== undefined)
-      if (down !== undefined && !(await isAllowed(down, want))) continue
+      if (down !== undefined && !(await isAllowed(down, desired))) continue
       for (const change of wave) countAttempt(applied, change)
-      const predicted = wave.reduce((state, change) => change.predict(state), seen())
-      const next = nextWave(narrow(stage.steps, context.on), want, predicted)
+      const predicted = wave.reduce((state, change) => change.predict(state), observed())
+      const next = nextWave(narrow(stage.steps, context.on), desired, predicted)
       await applyWave(wave, next.length === 0 || next.some(({ takesDown }) => takesDown !== undefined))
     }
   }
 
   /** Plans the next wave. Before a member is taken down, all hosts are read again, and the wave is planned on the new state. */
-  async function plan(stage: Stage<W, S, T>): Promise<{ wave: Wave<S>; want: W }> {
-    const checked = async (): Promise<{ wave: Wave<S>; want: W }> => {
+  async function plan(stage: Stage<W, S, T>): Promise<{ wave: Wave<S>; desired: W }> {
+    const checked = async (): Promise<{ wave: Wave<S>; desired: W }> => {
       // The steps ignore unreachable hosts, so without this check the run would succeed without them.
-      refuse(context, provider.check(seen()))
+      refuse(context, provider.check(observed()))
       const prepared = await prepare(stage)
-      const want = stage.want?.(prepared, seen()) ?? prepared
-      return { want, wave: nextWave(narrow(stage.steps, context.on), want, seen()) }
+      const desired = stage.desired?.(prepared, observed()) ?? prepared
+      return { desired, wave: nextWave(narrow(stage.steps, context.on), desired, observed()) }
     }
     const planned = await checked().catch(async (error: unknown) => {
       // The last wave may have changed a host since it was read, for example a member that was about to write its first files.
@@ -114,8 +114,8 @@ export async function runLocked<W, S, T>(
   }
 
   /** Returns false if the user was asked: the hosts may have changed meanwhile, so the wave must be planned again. */
-  async function isAllowed(change: Change<S>, want: W): Promise<boolean> {
-    const refusal = provider.guard(change, want, seen())
+  async function isAllowed(change: Change<S>, desired: W): Promise<boolean> {
+    const refusal = provider.guard(change, desired, observed())
     if (refusal === undefined) return true
     if (refusal.allowedBy === undefined) throw refusal.error
     if (context.allowDowntime) return true
@@ -166,10 +166,10 @@ export async function runLocked<W, S, T>(
 
   async function prepare(stage?: Stage<W, S, T>): Promise<W> {
     const target = stage?.target
-    const want = await provider.prepare(seen(), { purpose: 'apply', ...(target !== undefined && { target }) })
-    if (want === undefined) throw new Error('nothing was prepared')
-    refuse(context, provider.checkDesired(want, seen()))
-    return want
+    const desired = await provider.prepare(observed(), { purpose: 'apply', ...(target !== undefined && { target }) })
+    if (desired === undefined) throw new Error('nothing was prepared')
+    refuse(context, provider.checkDesired(desired, observed()))
+    return desired
   }
 
   async function refresh(): Promise<void> {
@@ -182,12 +182,12 @@ export async function runLocked<W, S, T>(
     for (const host of context.connections.keys()) if (which(readings.get(host))) stale.add(host)
   }
 
-  function seen(): S {
+  function observed(): S {
     const inOrder = [...context.connections.keys()].flatMap((host) => {
       const reading = readings.get(host)
       return reading === undefined ? [] : [[host, reading] as const]
     })
-    return provider.see(new Map(inOrder))
+    return provider.observedFrom(new Map(inOrder))
   }
 
   /** `--continue` passes only the current pause, and only if an earlier run has printed what to do there. */
@@ -200,7 +200,7 @@ export async function runLocked<W, S, T>(
   /** The command prints the instructions for this pause. Then `recordPause` allows `--continue` to pass it. */
   function pausedAt({ name, pause = '' }: Stage<W, S, T>): Outcome<S> {
     context.emit({ type: 'pause', stage: name, message: pause })
-    return { seen: seen(), pausedAt: { stage: name, message: pause } }
+    return { observed: observed(), pausedAt: { stage: name, message: pause } }
   }
 }
 

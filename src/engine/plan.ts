@@ -8,11 +8,11 @@ export type Wave<S> = Change<S>[]
  * Returns the next wave of a stage, which is empty if nothing differs. Steps that take no member down are combined, so that each host needs
  * only one command: each step is planned on the predicted result of the earlier ones.
  */
-export function nextWave<W, S>(steps: readonly Step<W, S>[], want: W, seen: S): Wave<S> {
+export function nextWave<W, S>(steps: readonly Step<W, S>[], desired: W, observed: S): Wave<S> {
   const wave: Wave<S> = []
-  let predicted = seen
+  let predicted = observed
   for (const step of steps) {
-    const changes = step.next(want, predicted)
+    const changes = step.next(desired, predicted)
     if (changes.length === 0) continue
     const down = changes.find((change) => change.takesDown !== undefined)
     if (down !== undefined) return wave.length === 0 ? [down] : wave
@@ -25,12 +25,12 @@ export function nextWave<W, S>(steps: readonly Step<W, S>[], want: W, seen: S): 
 }
 
 /** Returns all waves of a stage, each planned on the predicted result of the earlier ones. `plan` prints them. */
-export function allWaves<W, S>(stage: Pick<Stage<W, S>, 'steps' | 'want'>, want: W, seen: S): Wave<S>[] {
+export function allWaves<W, S>(stage: Pick<Stage<W, S>, 'steps' | 'desired'>, desired: W, observed: S): Wave<S>[] {
   const waves: Wave<S>[] = []
-  let predicted = seen
+  let predicted = observed
   for (;;) {
-    const wanted = stage.want?.(want, predicted) ?? want
-    const wave = nextWave(stage.steps, wanted, predicted)
+    const atStage = stage.desired?.(desired, predicted) ?? desired
+    const wave = nextWave(stage.steps, atStage, predicted)
     if (wave.length === 0) return waves
     if (waves.length >= maxWaves)
       throw new DeployError({
@@ -47,13 +47,13 @@ export function narrow<W, S>(steps: readonly Step<W, S>[], on: ReadonlySet<strin
   if (on === undefined) return steps
   return steps.map((step) => ({
     ...step,
-    next: (want: W, seen: S) => step.next(want, seen).filter((change) => on.has(change.host)),
+    next: (desired: W, observed: S) => step.next(desired, observed).filter((change) => on.has(change.host)),
   }))
 }
 
 /** Returns the stage after the last reached one. Earlier stages may no longer look reached, but must not be repeated. */
-export function stageAt<W, S>(stages: readonly Stage<W, S>[], want: W, seen: S): number {
-  return stages.findLastIndex((stage) => stage.reached(want, seen)) + 1
+export function stageAt<W, S>(stages: readonly Stage<W, S>[], desired: W, observed: S): number {
+  return stages.findLastIndex((stage) => stage.reached(desired, observed)) + 1
 }
 
 /** More waves than any cluster needs. Beyond this number, a prediction must be wrong. */

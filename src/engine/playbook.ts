@@ -41,7 +41,7 @@ export interface Change<S> {
   /** Deadline of the script in milliseconds, without uploads. */
   timeoutMs: number
   /** Returns the state after the change, without side effects. `plan` needs it to compute the later changes. */
-  predict(seen: S): S
+  predict(observed: S): S
   /** Converts a line of the script's output into a state for the user: `waiting for peers`. */
   stateOf?(line: string): string | undefined
   /** Explains a failure of the script. */
@@ -67,7 +67,7 @@ export interface Step<W, S> {
    * Returns the needed changes, without side effects. The engine calls it again after each wave, and applies changes that take a member
    * down one at a time.
    */
-  next(want: W, seen: S): Change<S>[]
+  next(desired: W, observed: S): Change<S>[]
 }
 
 /** An intermediate state of the cluster, which is recognised from the observed state. */
@@ -78,9 +78,11 @@ export interface Stage<W, S, T = unknown> {
   /** Selects what the provider prepares on the controller for this stage, for example which CA issues certificates. */
   target?: T
   /** Returns the desired state of this stage, if it differs from the final one. */
-  want?(want: W, seen: S): W
+  desired?(desired: W, observed: S): W
+  /** @deprecated Use `desired`. Playbooks for earlier releases have this name. */
+  want?(desired: W, observed: S): W
   /** The run resumes after the last stage for which this returns true. */
-  reached(want: W, seen: S): boolean
+  reached(desired: W, observed: S): boolean
   /**
    * Waits until `reached` returns true before the next stage begins. Without this, the stage ends as soon as its steps return no changes,
    * which they also do while no member is healthy.
@@ -89,7 +91,7 @@ export interface Stage<W, S, T = unknown> {
   /** @deprecated Use `waitUntilReached`. Playbooks for the first release have this name. */
   proven?: true
   /** The stage has begun, so the run does not stop again at the pause before it. */
-  begun?(want: W, seen: S): boolean
+  begun?(desired: W, observed: S): boolean
   /** Tells the user what to do before the next stage. The run ends here, and `--continue` resumes it. */
   pause?: string
   /** Steps of a side feature. They run after the last stage, and their failure is a warning that names `what` and the command `next`. */
@@ -102,22 +104,22 @@ export interface Provider<W, S, T = unknown> {
   readonly certainToChange?: boolean
   /** Returns the probes for a host. Probes that only serve the checks before the first change are left out later. */
   probes(host: string, when?: 'before changes' | 'during changes'): Probe[]
-  see(readings: ReadonlyMap<string, HostReading>): S
+  observedFrom(readings: ReadonlyMap<string, HostReading>): S
   /**
-   * Prepares certificates and binaries on the controller, and returns the desired state. Only `apply` writes or downloads. `glance` returns
+   * Prepares certificates and binaries on the controller, and returns the desired state. Only `apply` writes or downloads. `compare` returns
    * undefined if a change is certain, for example if there are no certificates yet.
    */
-  prepare(seen: S, options: Preparation<T>): Promise<W | undefined>
+  prepare(observed: S, options: Preparation<T>): Promise<W | undefined>
   /** Returns all problems that depend on the hosts alone. */
-  check(seen: S): Problem[]
+  check(observed: S): Problem[]
   /** Returns all problems that depend on the desired state, too. */
-  checkDesired(want: W, seen: S): Problem[]
+  checkDesired(desired: W, observed: S): Problem[]
   /** The quorum check. Returns undefined if the member may be taken down. */
-  guard(change: Change<S>, want: W, seen: S): Problem | undefined
+  guard(change: Change<S>, desired: W, observed: S): Problem | undefined
 }
 
 export interface Preparation<T = unknown> {
-  purpose: 'glance' | 'plan' | 'apply'
+  purpose: 'compare' | 'plan' | 'apply'
   /** The target of the current stage. Without it, the controller stays as it is. */
   target?: T
 }

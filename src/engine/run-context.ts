@@ -35,7 +35,7 @@ export type Observer = Pick<RunContext, 'connections' | 'emit' | 'signal' | 'tim
 export type Writer = Pick<RunContext, 'connections' | 'emit' | 'signal' | 'timeoutMs' | 'fence'>
 
 export interface Outcome<S> {
-  seen: S
+  observed: S
   /** The pause at which the run has ended, and the stage before it. */
   pausedAt?: { stage: string; message: string }
 }

@@ -14,23 +14,25 @@ export async function converge<W, S, T>(
   context: RunContext,
 ): Promise<Outcome<S>> {
   const hosts = [...context.connections.keys()]
-  const glance = async (): Promise<Outcome<S> | undefined> => {
-    const seen = provider.see(await observe({ ...context, probes: provider.probes }, hosts))
-    refuse(context, provider.check(seen))
-    const want = await provider.prepare(seen, { purpose: 'glance' })
-    if (want === undefined) return undefined
-    refuse(context, provider.checkDesired(want, seen))
-    return stageAt(stages, want, seen) === stages.length && context.intent === undefined ? { seen } : undefined
+  const compareWithoutLocks = async (): Promise<Outcome<S> | undefined> => {
+    const observed = provider.observedFrom(await observe({ ...context, probes: provider.probes }, hosts))
+    refuse(context, provider.check(observed))
+    const desired = await provider.prepare(observed, { purpose: 'compare' })
+    if (desired === undefined) return undefined
+    refuse(context, provider.checkDesired(desired, observed))
+    return stageAt(stages, desired, observed) === stages.length && context.intent === undefined
+      ? { observed }
+      : undefined
   }
 
-  const nothingToDo = provider.certainToChange === true ? undefined : await glance()
+  const nothingToDo = provider.certainToChange === true ? undefined : await compareWithoutLocks()
   if (nothingToDo !== undefined) return nothingToDo
   context.signal.throwIfAborted()
   const locks = await takeLocks(context.connections, context.fence, { ...context, probes: provider.probes }).catch(
     async (error: unknown) => {
-      // If a lock cannot be taken, the host may be unfit for a member. The checks in `glance` explain that better.
+      // If a lock cannot be taken, the host may be unfit for a member. The checks in `compareWithoutLocks` explain that better.
       const isHeld = error instanceof DeployError && error.exitCode === exitCode.refused
-      if (provider.certainToChange === true && !isHeld && !context.signal.aborted) await glance()
+      if (provider.certainToChange === true && !isHeld && !context.signal.aborted) await compareWithoutLocks()
       throw error
     },
   )

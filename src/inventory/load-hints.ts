@@ -35,9 +35,9 @@ export function importHint(
     const next = `Install the package in the directory of the file${name === undefined ? '' : `: npm install ${name}`}.`
     return { ...(importer === undefined ? {} : { importer }), ...(name === undefined ? {} : { word: name }), next }
   }
-  const wanted = fileURLToPath(url)
-  const word = written(importer, wanted)
-  const meant = similarFile(wanted)
+  const expected = fileURLToPath(url)
+  const word = written(importer, expected)
+  const meant = similarFile(expected)
   const next =
     meant === undefined
       ? 'Import a file with its extension (./site.ts), or a package that is installed in the directory of the file.'
@@ -46,11 +46,13 @@ export function importHint(
 }
 
 /** `./site` → `./site.ts`, `./site.js` → `./site.ts`, `./lib` → `./lib/index.ts`. */
-function similarFile(wanted: string): string | undefined {
+function similarFile(expected: string): string | undefined {
   const endings = ['.ts', '.mts', '.js', '.mjs']
-  const stem = wanted.replace(/\.[cm]?js$/, '')
-  const names = [wanted, ...(stem === wanted ? [] : [stem])].flatMap((path) => endings.map((ending) => path + ending))
-  const indexes = endings.map((ending) => `${wanted.replace(/\/$/, '')}/index${ending}`)
+  const stem = expected.replace(/\.[cm]?js$/, '')
+  const names = [expected, ...(stem === expected ? [] : [stem])].flatMap((path) =>
+    endings.map((ending) => path + ending),
+  )
+  const indexes = endings.map((ending) => `${expected.replace(/\/$/, '')}/index${ending}`)
   return [...names, ...indexes].find((path) => existsSync(path) && statSync(path).isFile())
 }
 

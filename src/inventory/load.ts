@@ -61,7 +61,7 @@ export async function readInventory(path: string): Promise<Loaded> {
   const file = resolve(path)
   if (!/\.([mc]?[jt]s|json)$/.test(file)) {
     const isFolder = await stat(file).then(
-      (seen) => seen.isDirectory(),
+      (observed) => observed.isDirectory(),
       () => false,
     )
     if (isFolder) throw usageError(`${file} is a directory: name the inventory in it`)
@@ -131,8 +131,8 @@ function loaded(result: Awaited<ReturnType<ReturnType<typeof explorer>['load']>>
 async function refuseUnreadable(folder: string): Promise<void> {
   for (const name of names) {
     const file = join(folder, name)
-    const seen = await lstat(file).catch(() => undefined)
-    if (seen !== undefined && !seen.isDirectory()) throw usageError(`${file} exists but cannot be read`)
+    const stats = await lstat(file).catch(() => undefined)
+    if (stats !== undefined && !stats.isDirectory()) throw usageError(`${file} exists but cannot be read`)
   }
 }
 

@@ -6,10 +6,10 @@ import type { Path } from './schema-keys.ts'
 export function wrongKind(kinds: readonly string[], path: Path, found: { value: unknown; present: boolean }): string {
   const { value, present } = found
   const example = asNumber(kinds, value) ?? exampleAt(path)
-  const wanted = `${[...new Set(kinds)].join(' or ')}${example === undefined ? '' : `, for example ${example}`}`
-  if (!present) return `is missing: ${wanted}`
+  const expected = `${[...new Set(kinds)].join(' or ')}${example === undefined ? '' : `, for example ${example}`}`
+  if (!present) return `is missing: ${expected}`
   if (value === undefined) return 'is undefined: is an environment variable not set? To use the default, remove the key'
-  return `is ${kindOf(value)}; ${onlyOne(path, value) ?? `write ${wanted}`}`
+  return `is ${kindOf(value)}; ${onlyOne(path, value) ?? `write ${expected}`}`
 }
 
 /** etcd accepts several URLs, but the inventory has one port. */

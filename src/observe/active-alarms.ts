@@ -6,8 +6,8 @@ import { reachedHosts, withHost, type ObservedState } from './state.ts'
  * The cluster's alarms, which each member lists in its status. Members without quorum may report old alarms, so they count only if no
  * member is healthy.
  */
-export function activeAlarms(seen: ObservedState): Alarm[] {
-  const hosts = reachedHosts(seen).map(([, on]) => on)
+export function activeAlarms(observed: ObservedState): Alarm[] {
+  const hosts = reachedHosts(observed).map(([, on]) => on)
   const healthy = hosts.filter((on) => isHealthy(on))
   const texts = (healthy.length > 0 ? healthy : hosts).flatMap(({ etcd }) => etcd?.status?.errors ?? [])
   const alarms = texts.flatMap((text) => alarmIn(text) ?? [])
@@ -15,13 +15,13 @@ export function activeAlarms(seen: ObservedState): Alarm[] {
 }
 
 /** Predicts the observed state after `etcdctl alarm disarm`. */
-export function withoutAlarms(seen: ObservedState): ObservedState {
-  return reachedHosts(seen).reduce(
+export function withoutAlarms(observed: ObservedState): ObservedState {
+  return reachedHosts(observed).reduce(
     (state, [host]) =>
       withHost(state, host, ({ etcd }) => ({
         etcd: etcd && { ...etcd, status: etcd.status && { ...etcd.status, errors: [] } },
       })),
-    seen,
+    observed,
   )
 }
 

@@ -11,18 +11,18 @@ import type { ObservedState } from './state.ts'
  */
 export async function observeAfterElection(context: ObserveContext): Promise<ObservedState> {
   for (let readingsLeft = 3; ; readingsLeft -= 1) {
-    const seen = await observeHosts(context)
-    if (readingsLeft === 0 || !mayBeElecting(context.cluster, seen)) return seen
+    const observed = await observeHosts(context)
+    if (readingsLeft === 0 || !mayBeElecting(context.cluster, observed)) return observed
     await sleep(1000, undefined, { signal: context.signal })
   }
 }
 
 /** Whether an election may be in progress: enough voters run for a quorum, but too few are healthy. */
-export function mayBeElecting(cluster: Cluster, seen: ObservedState): boolean {
-  const all = voters(cluster, seen)
+export function mayBeElecting(cluster: Cluster, observed: ObservedState): boolean {
+  const all = voters(cluster, observed)
   const healthy = all.filter(({ health }) => health === 'healthy')
   const running = all.filter(({ name }) => {
-    const host = memberHost(cluster, name, seen)
+    const host = memberHost(cluster, name, observed)
     return host?.process !== undefined && host.unit.active === 'active'
   })
   const needed = quorumOf(all.length)

@@ -3,6 +3,6 @@ import { isHealthy } from './members.ts'
 import { reached, type ObservedState } from './state.ts'
 
 /** Whether every node has a healthy member. Then a refusal cannot stand in the way of a repair. */
-export function areAllHealthy({ nodes }: Pick<Cluster, 'nodes'>, seen: ObservedState): boolean {
-  return nodes.every(({ name }) => isHealthy(reached(seen, name)))
+export function areAllHealthy({ nodes }: Pick<Cluster, 'nodes'>, observed: ObservedState): boolean {
+  return nodes.every(({ name }) => isHealthy(reached(observed, name)))
 }

@@ -3,8 +3,8 @@ import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from './state.ts'
 
 /** The data that `down` has renamed last, grouped by hosts with the same directories. */
-export function setAsideAt(cluster: Cluster, seen: ObservedState): { hosts: NodeName[]; folders: string[] }[] {
-  const places = reachedHosts(seen).flatMap(([host, on]) => {
+export function setAsideAt(cluster: Cluster, observed: ObservedState): { hosts: NodeName[]; folders: string[] }[] {
+  const places = reachedHosts(observed).flatMap(([host, on]) => {
     const folders = archivedDataOf(clusterOn(cluster, host), on)
     return folders.length === 0 ? [] : [{ host, folders }]
   })

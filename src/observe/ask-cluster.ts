@@ -24,9 +24,9 @@ export interface ClusterAnswers {
 }
 
 /** Prefers a healthy member to one that only knows a leader. */
-export function memberToAsk(cluster: Cluster, seen: ObservedState): Node | undefined {
-  const knowLeader = cluster.nodes.filter(({ name }) => reached(seen, name)?.etcd?.status?.leader !== undefined)
-  return knowLeader.find(({ name }) => isHealthy(reached(seen, name))) ?? knowLeader[0]
+export function memberToAsk(cluster: Cluster, observed: ObservedState): Node | undefined {
+  const knowLeader = cluster.nodes.filter(({ name }) => reached(observed, name)?.etcd?.status?.leader !== undefined)
+  return knowLeader.find(({ name }) => isHealthy(reached(observed, name))) ?? knowLeader[0]
 }
 
 /** etcd lists its alarms through raft, so one member is asked instead of all. */

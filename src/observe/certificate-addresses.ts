@@ -9,7 +9,7 @@ import type { ObservedAddress, ReachedHost } from './state.ts'
  */
 export function sourceAddresses({ addresses }: Pick<ReachedHost, 'addresses'>): string[] {
   return addresses
-    .filter((seen) => seen.isRouteSource === true || !isUnused(seen, addresses))
+    .filter((observed) => observed.isRouteSource === true || !isUnused(observed, addresses))
     .map(({ address }) => address)
 }
 
@@ -22,15 +22,15 @@ export function sourcesTowards(host: Pick<ReachedHost, 'addresses'>, targets: re
   const own = host.addresses.filter(({ address }) => sources.has(address))
   const used = targets.flatMap((target) => {
     const alike = own.filter(({ address }) => isIP(address) === isIP(target))
-    const direct = alike.filter((seen) => isInNetworkOf(seen, target) || isUnused(seen, host.addresses))
+    const direct = alike.filter((observed) => isInNetworkOf(observed, target) || isUnused(observed, host.addresses))
     return (direct.length > 0 ? direct : alike).map(({ address }) => address)
   })
   return [...new Set(used)]
 }
 
 /** Whether the host connects from this address only if a route says so. */
-function isUnused(seen: ObservedAddress, all: readonly ObservedAddress[]): boolean {
-  return virtualDevice.test(seen.device) || isNoSource(seen) || isFloating(seen, all)
+function isUnused(observed: ObservedAddress, all: readonly ObservedAddress[]): boolean {
+  return virtualDevice.test(observed.device) || isNoSource(observed) || isFloating(observed, all)
 }
 
 function isInNetworkOf({ address, prefix }: ObservedAddress, target: string): boolean {

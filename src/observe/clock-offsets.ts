@@ -1,13 +1,13 @@
 import { reachedHosts, type ObservedState } from './state.ts'
 
 /** The time on the slowest host. Certificates are valid from this time, so that every host accepts them at once. */
-export function slowestClockMs(seen: ObservedState, controllerMs: number): number {
-  return controllerMs + Math.min(0, ...offsetsOf(seen).map(({ least }) => least))
+export function slowestClockMs(observed: ObservedState, controllerMs: number): number {
+  return controllerMs + Math.min(0, ...offsetsOf(observed).map(({ least }) => least))
 }
 
 /** By how many milliseconds the clock of each host is ahead of the controller's, at least and at most. */
-export function offsetsOf(seen: ObservedState): Offset[] {
-  return reachedHosts(seen)
+export function offsetsOf(observed: ObservedState): Offset[] {
+  return reachedHosts(observed)
     .filter(([, on]) => Number.isFinite(on.clock.hostMs))
     .map(([name, { clock }]) => ({ name, least: clock.hostMs - clock.latestMs, most: clock.hostMs - clock.earliestMs }))
 }

@@ -11,12 +11,12 @@ export type Compactor = 'etcd' | 'kube-apiserver' | 'none' | 'unknown'
 
 export async function observeCompactor(
   { cluster, connections, signal }: ObserveContext,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<Compactor> {
-  const processes = reachedHosts(seen).flatMap(([, { process }]) => process ?? [])
+  const processes = reachedHosts(observed).flatMap(([, { process }]) => process ?? [])
   // Only the leader compacts, and each member can become leader.
   if (processes.length > 0 && processes.every(({ environment }) => compactsItself(environment))) return 'etcd'
-  const node = memberToAsk(cluster, seen)
+  const node = memberToAsk(cluster, observed)
   if (node === undefined) return 'unknown'
   const script = { text: findKey, args: [...memberAccess(cluster, node), apiserverKey] }
   const options = { what: 'ask whether kube-apiserver compacts', signal, timeoutMs: 10_000 }

@@ -13,37 +13,37 @@ import { reached, type ObservedState } from './state.ts'
  * Reasons why etcd's members cannot be matched with the nodes of the inventory. No command may change these members until that is
  * corrected.
  */
-export function identityProblems(cluster: Cluster, seen: ObservedState): Problem[] {
-  const matches = matchedMembers(cluster, seen) ?? []
+export function identityProblems(cluster: Cluster, observed: ObservedState): Problem[] {
+  const matches = matchedMembers(cluster, observed) ?? []
   const conflicts = matches.filter((match) => match.kind === 'conflicting')
   const nodes = cluster.nodes.filter((node) => conflicts.some((match) => match.nodes.includes(node)))
   const found = nodes.flatMap((node) => {
     const members = conflicts.filter((match) => match.nodes.includes(node)).map(({ member }) => member)
-    return members.length < 2 ? [] : [{ members, error: ofNode(cluster, node, members, seen) }]
+    return members.length < 2 ? [] : [{ members, error: ofNode(cluster, node, members, observed) }]
   })
   const rest = conflicts.filter(({ member }) => !found.some(({ members }) => members.includes(member)))
   return [...found.map(({ error }) => ({ error })), ...rest.map((match) => ({ error: ofMember(cluster, match) }))]
 }
 
 /** The same for one node, at most one problem. Empty if its member is known, or if etcd has none. */
-export function nodeIdentityProblems(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
-  const matches = matchedMembers(cluster, seen) ?? []
+export function nodeIdentityProblems(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  const matches = matchedMembers(cluster, observed) ?? []
   const isUnclear = matches.some(
     (match) => match.kind === 'conflicting' && match.nodes.some((node) => node.name === name),
   )
   if (!isUnclear) return []
-  const problems = identityProblems(cluster, seen)
+  const problems = identityProblems(cluster, observed)
   const own = problems.filter(({ error }) => error.host === name)
   return (own.length > 0 ? own : problems).slice(0, 1)
 }
 
 /** Reasons why a command must not change the members of these nodes: it would change another member. */
-export function targetProblems(cluster: Cluster, seen: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {
-  const unclear = [...targets].flatMap((name) => nodeIdentityProblems(cluster, name, seen))
+export function targetProblems(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {
+  const unclear = [...targets].flatMap((name) => nodeIdentityProblems(cluster, name, observed))
   // One conflict may concern several targets.
   if (unclear.length > 0)
     return [...new Map(unclear.map((problem) => [`${problem.error.host}: ${problem.error.message}`, problem])).values()]
-  return wrongHostProblems(cluster, seen).filter(({ error: { host } }) => host !== undefined && targets.has(host))
+  return wrongHostProblems(cluster, observed).filter(({ error: { host } }) => host !== undefined && targets.has(host))
 }
 
 /** Several members have the same name, so only an ID identifies one of them. */
@@ -61,10 +61,10 @@ export function namesakes(name: string, members: readonly MemberEntry[]): Deploy
 }
 
 /** Hosts that have the member of another node. A wrong address leads there, and writing the files of this node would stop that member. */
-export function wrongHostProblems(cluster: Cluster, seen: ObservedState, joins?: NodeName): Problem[] {
-  const matches = matchedMembers(cluster, seen) ?? []
+export function wrongHostProblems(cluster: Cluster, observed: ObservedState, joins?: NodeName): Problem[] {
+  const matches = matchedMembers(cluster, observed) ?? []
   return cluster.nodes.flatMap((node) => {
-    const on = reached(seen, node.name)
+    const on = reached(observed, node.name)
     if (on === undefined || node.name === joins) return []
     if (on.process === undefined && !hasMemberData(clusterOn(cluster, node), on)) return []
     const found = memberNameOn(cluster, on)
@@ -88,9 +88,9 @@ export function wrongHostProblems(cluster: Cluster, seen: ObservedState, joins?:
   })
 }
 
-function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], seen: ObservedState): DeployError {
+function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], observed: ObservedState): DeployError {
   const { name, peer } = node
-  const ids = reportedIds(seen)
+  const ids = reportedIds(observed)
   const reported = members.find(({ id }) => id === ids.get(name))
   const there = members.find((member) => isAt(cluster, node, member))
   const named = members.filter((member) => member.name === name)
@@ -101,7 +101,7 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], s
     exitCode: exitCode.refused,
   }
   const owner = reported && cluster.nodes.find((other) => other !== node && isAt(cluster, other, reported))
-  const on = reached(seen, name)
+  const on = reached(observed, name)
   if (owner !== undefined && on !== undefined && memberNameOn(cluster, on) === name)
     return new DeployError({ ...facts, ...copied(cluster, name, owner.name) })
   if (reported !== undefined && there !== undefined && there !== reported)

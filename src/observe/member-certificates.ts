@@ -21,7 +21,7 @@ export interface CertificateStatus {
 
 interface CertificateSources {
   cluster: Cluster
-  seen: ObservedState
+  observed: ObservedState
   wire: ReadonlyMap<NodeName, ObservedWire>
   now: Date
 }
@@ -49,8 +49,8 @@ export function validity(certificate: Certificate, now: Date): { notAfter: strin
   return { notAfter: notAfter.toISOString(), daysLeft: daysLeft(certificate, now), due: isDue(certificate, now) }
 }
 
-export function certificatesOnDisk({ seen }: CertificateSources, host: string, path: string): Certificate[] {
-  const text = reached(seen, host)?.files.get(path)?.text
+export function certificatesOnDisk({ observed }: CertificateSources, host: string, path: string): Certificate[] {
+  const text = reached(observed, host)?.files.get(path)?.text
   if (text === undefined) return []
   try {
     return readCertificates(text)

@@ -12,8 +12,8 @@ import { reached, reachedHosts, withHost, type ReachedHost, type ObservedState }
  * The member list that a healthy member returned last, because the list may have changed during the reading. Undefined if no member
  * returned it.
  */
-export function memberList(seen: ObservedState): MemberEntry[] | undefined {
-  const hosts = reachedHosts(seen)
+export function memberList(observed: ObservedState): MemberEntry[] | undefined {
+  const hosts = reachedHosts(observed)
     .filter(([, host]) => host.etcd?.members !== undefined)
     .toSorted(([, a], [, b]) => b.clock.latestMs - a.clock.latestMs)
   const newest = hosts.find(([, host]) => host.etcd?.healthy) ?? hosts[0]
@@ -21,25 +21,27 @@ export function memberList(seen: ObservedState): MemberEntry[] | undefined {
 }
 
 /** The members of etcd's list, each with its node; undefined if no member reports the list. */
-export function matchedMembers(cluster: Cluster, seen: ObservedState): MemberMatch[] | undefined {
-  const members = memberList(seen)
-  return members && matchMembers(cluster, members, reportedIds(seen))
+export function matchedMembers(cluster: Cluster, observed: ObservedState): MemberMatch[] | undefined {
+  const members = memberList(observed)
+  return members && matchMembers(cluster, members, reportedIds(observed))
 }
 
 /** The member ID that each node's own host reports: no renaming and no wrong address changes it. */
-export function reportedIds(seen: ObservedState): Map<NodeName, string> {
-  return new Map(reachedHosts(seen).flatMap(([name, { etcd }]) => (etcd?.status ? [[name, etcd.status.memberId]] : [])))
+export function reportedIds(observed: ObservedState): Map<NodeName, string> {
+  return new Map(
+    reachedHosts(observed).flatMap(([name, { etcd }]) => (etcd?.status ? [[name, etcd.status.memberId]] : [])),
+  )
 }
 
 /** The member of a node; undefined if etcd has none, if no member reports the list, or if the inventory does not say which member it is. */
-export function memberOfNode(cluster: Cluster, name: NodeName, seen: ObservedState): MemberEntry | undefined {
-  const matches = matchedMembers(cluster, seen) ?? []
+export function memberOfNode(cluster: Cluster, name: NodeName, observed: ObservedState): MemberEntry | undefined {
+  const matches = matchedMembers(cluster, observed) ?? []
   return matches.find((match) => match.kind === 'matched' && match.node.name === name)?.member
 }
 
 /** False only if etcd reports its members, and none of them can be this node's. */
-export function mayBeMember(cluster: Cluster, { name }: Pick<Node, 'name'>, seen: ObservedState): boolean {
-  return matchedMembers(cluster, seen)?.some((match) => nodesOf(match).some((node) => node.name === name)) !== false
+export function mayBeMember(cluster: Cluster, { name }: Pick<Node, 'name'>, observed: ObservedState): boolean {
+  return matchedMembers(cluster, observed)?.some((match) => nodesOf(match).some((node) => node.name === name)) !== false
 }
 
 function nodesOf(match: MemberMatch): readonly Node[] {
@@ -48,23 +50,23 @@ function nodesOf(match: MemberMatch): readonly Node[] {
 }
 
 /** The voters of etcd's list, by the names of their nodes; if no member reports the list, the nodes of the inventory. */
-export function voters(cluster: Cluster, seen: ObservedState): Voter[] {
-  const matches = matchedMembers(cluster, seen)
+export function voters(cluster: Cluster, observed: ObservedState): Voter[] {
+  const matches = matchedMembers(cluster, observed)
   if (matches === undefined)
-    return cluster.nodes.map(({ name }) => ({ name, health: healthWithoutList(cluster, name, seen) }))
+    return cluster.nodes.map(({ name }) => ({ name, health: healthWithoutList(cluster, name, observed) }))
   return matches
     .filter(({ member }) => !member.isLearner)
-    .map((match) => ({ name: nameIn(cluster, matches, match), health: healthOfMember(cluster, match, seen) }))
+    .map((match) => ({ name: nameIn(cluster, matches, match), health: healthOfMember(cluster, match, observed) }))
 }
 
-export function learners(cluster: Cluster, seen: ObservedState): NodeName[] {
-  const matches = matchedMembers(cluster, seen) ?? []
+export function learners(cluster: Cluster, observed: ObservedState): NodeName[] {
+  const matches = matchedMembers(cluster, observed) ?? []
   return matches.filter(({ member }) => member.isLearner).map((match) => nameIn(cluster, matches, match))
 }
 
 /** The name that `voters` gives to this member. */
-export function nameOf(cluster: Cluster, seen: ObservedState, { id }: Pick<MemberEntry, 'id'>): string {
-  const matches = matchedMembers(cluster, seen) ?? []
+export function nameOf(cluster: Cluster, observed: ObservedState, { id }: Pick<MemberEntry, 'id'>): string {
+  const matches = matchedMembers(cluster, observed) ?? []
   const match = matches.find(({ member }) => member.id === id)
   return match === undefined ? id : nameIn(cluster, matches, match)
 }
@@ -78,31 +80,31 @@ function nameIn({ nodes }: Cluster, matches: readonly MemberMatch[], match: Memb
   return name === '' || isAnothers ? id : name
 }
 
-function healthOfMember(cluster: Cluster, match: MemberMatch, seen: ObservedState): Health {
+function healthOfMember(cluster: Cluster, match: MemberMatch, observed: ObservedState): Health {
   if (match.kind === 'conflicting') return 'unknown'
-  const on = hostOfMember(cluster, match, seen)
+  const on = hostOfMember(cluster, match, observed)
   return on === undefined ? 'unknown' : healthOf(on)
 }
 
-function healthWithoutList(cluster: Cluster, name: NodeName, seen: ObservedState): Health {
-  const on = memberHost(cluster, name, seen)
+function healthWithoutList(cluster: Cluster, name: NodeName, observed: ObservedState): Health {
+  const on = memberHost(cluster, name, observed)
   return on === undefined ? 'unknown' : healthOf(on)
 }
 
 /** The host of a voter, by the name that `voters` gives it; undefined if it is not reached, or if the member there may be another one. */
-export function memberHost(cluster: Cluster, voter: string, seen: ObservedState): ReachedHost | undefined {
-  const matches = matchedMembers(cluster, seen)
-  if (matches === undefined) return hostWithoutList(cluster, voter, seen)
+export function memberHost(cluster: Cluster, voter: string, observed: ObservedState): ReachedHost | undefined {
+  const matches = matchedMembers(cluster, observed)
+  if (matches === undefined) return hostWithoutList(cluster, voter, observed)
   const match = matches.find((each) => nameIn(cluster, matches, each) === voter)
-  return match && hostOfMember(cluster, match, seen)
+  return match && hostOfMember(cluster, match, observed)
 }
 
-function hostOfMember(cluster: Cluster, match: MemberMatch, seen: ObservedState): ReachedHost | undefined {
+function hostOfMember(cluster: Cluster, match: MemberMatch, observed: ObservedState): ReachedHost | undefined {
   const { member } = match
   // A member that is being removed has no node any more, but its host may still be observed.
   const host = match.kind === 'matched' ? match.node.name : member.name
   const isNodes = match.kind !== 'matched' && cluster.nodes.some(({ name }) => name === host)
-  const on = isNodes ? undefined : reached(seen, host)
+  const on = isNodes ? undefined : reached(observed, host)
   if (on === undefined) return undefined
   const id = on.etcd?.status?.memberId
   const name = memberNameOn(cluster, on)
@@ -111,14 +113,14 @@ function hostOfMember(cluster: Cluster, match: MemberMatch, seen: ObservedState)
 }
 
 /** Without a member list, a process belongs to one node only, even if SSH for several nodes leads to its host. */
-function hostWithoutList(cluster: Cluster, name: NodeName, seen: ObservedState): ReachedHost | undefined {
-  const on = reached(seen, name)
+function hostWithoutList(cluster: Cluster, name: NodeName, observed: ObservedState): ReachedHost | undefined {
+  const on = reached(observed, name)
   if (on === undefined) return undefined
   const [id, own] = [on.etcd?.status?.memberId, memberNameOn(cluster, on)]
   const others = cluster.nodes.filter((node) => node.name !== name)
   const isAnothers = others.some((node) => {
     if (node.name === own) return true
-    const other = reached(seen, node.name)
+    const other = reached(observed, node.name)
     if (other === undefined) return false
     const theirs = memberNameOn(cluster, other)
     const isSame = id === undefined ? own !== undefined && theirs === own : other.etcd?.status?.memberId === id
@@ -156,9 +158,9 @@ export function turnOf(host: ReachedHost): number {
 }
 
 /** The member ID of the next leader: the healthy voter that has applied most. `leader`: the present leader's host or member ID. */
-export function transfereeFor(seen: ObservedState, leader: NodeName): string | undefined {
-  const own = reached(seen, leader)?.etcd?.status?.memberId
-  const others = reachedHosts(seen).flatMap(([name, { etcd }]) => {
+export function transfereeFor(observed: ObservedState, leader: NodeName): string | undefined {
+  const own = reached(observed, leader)?.etcd?.status?.memberId
+  const others = reachedHosts(observed).flatMap(([name, { etcd }]) => {
     const status = etcd?.healthy === true ? etcd.status : undefined
     const isLeaders = name === leader || status?.memberId === leader || status?.memberId === own
     return status === undefined || isLeaders || status.isLearner ? [] : [status]
@@ -179,31 +181,33 @@ export function memberArguments(cluster: Cluster, node: Node): string[] {
   return [deadline, layoutOf(cluster).previousDir, others.join(','), ...memberAccess(cluster, node)]
 }
 
-export function hasQuorum(cluster: Cluster, seen: ObservedState): boolean {
-  return failuresSurvived(voters(cluster, seen)) >= 0
+export function hasQuorum(cluster: Cluster, observed: ObservedState): boolean {
+  return failuresSurvived(voters(cluster, observed)) >= 0
 }
 
 /** Predicts the state after a change of etcd's member list: every member that returned the list returns the new one. */
 export function withMembers(
-  seen: ObservedState,
+  observed: ObservedState,
   change: (members: readonly MemberEntry[]) => MemberEntry[],
 ): ObservedState {
-  return reachedHosts(seen).reduce(
+  return reachedHosts(observed).reduce(
     (state, [host]) =>
       withHost(state, host, ({ etcd }) => ({
         etcd: etcd?.members === undefined ? etcd : { ...etcd, members: change(etcd.members) },
       })),
-    seen,
+    observed,
   )
 }
 
 /** Predicts the state after a change of a member's peer URL. */
-export function withPeerUrl(seen: ObservedState, id: string, url: string): ObservedState {
-  return withMembers(seen, (members) => members.map((each) => (each.id === id ? { ...each, peerUrls: [url] } : each)))
+export function withPeerUrl(observed: ObservedState, id: string, url: string): ObservedState {
+  return withMembers(observed, (members) =>
+    members.map((each) => (each.id === id ? { ...each, peerUrls: [url] } : each)),
+  )
 }
 
 /** Whether etcd's list lacks this member. Its own answer does not count, as it may be outdated. */
-export function isRemoved(id: string, seen: ObservedState): boolean {
-  const others = [...seen.hosts].filter(([, on]) => on.kind !== 'reached' || on.etcd?.status?.memberId !== id)
+export function isRemoved(id: string, observed: ObservedState): boolean {
+  const others = [...observed.hosts].filter(([, on]) => on.kind !== 'reached' || on.etcd?.status?.memberId !== id)
   return memberList({ hosts: new Map(others) })?.every((member) => member.id !== id) === true
 }

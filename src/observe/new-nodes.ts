@@ -8,14 +8,14 @@ import { isVacant } from './vacant-hosts.ts'
  * The nodes that `member add` has yet to add: etcd does not list them, and their hosts have no data of a member. A node with data is not
  * new, as its member may have left the others with newer data.
  */
-export function newNodes(cluster: Cluster, seen: ObservedState): Node[] {
+export function newNodes(cluster: Cluster, observed: ObservedState): Node[] {
   return cluster.nodes.filter((node) => {
-    const on = reached(seen, node.name)
-    return on !== undefined && isVacant(clusterOn(cluster, node), on) && !mayBeMember(cluster, node, seen)
+    const on = reached(observed, node.name)
+    return on !== undefined && isVacant(clusterOn(cluster, node), on) && !mayBeMember(cluster, node, observed)
   })
 }
 
 /** Without the hosts of other nodes: what an earlier member has left there must not affect the members. */
-export function hostsOf({ nodes }: Pick<Cluster, 'nodes'>, seen: ObservedState): ObservedState {
-  return { hosts: new Map([...seen.hosts].filter(([host]) => nodes.some(({ name }) => name === host))) }
+export function hostsOf({ nodes }: Pick<Cluster, 'nodes'>, observed: ObservedState): ObservedState {
+  return { hosts: new Map([...observed.hosts].filter(([host]) => nodes.some(({ name }) => name === host))) }
 }

@@ -4,9 +4,9 @@ import type { Cluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, type ObservedState } from './state.ts'
 
 /** The hosts whose files were written by a newer etcd-deploy than this one. */
-export function newerFiles(cluster: Cluster, seen: ObservedState): { host: NodeName; writer: Writer }[] {
+export function newerFiles(cluster: Cluster, observed: ObservedState): { host: NodeName; writer: Writer }[] {
   const { env } = layoutOf(cluster)
-  return reachedHosts(seen).flatMap(([host, on]) => {
+  return reachedHosts(observed).flatMap(([host, on]) => {
     const writer = writerOf(on.files.get(env)?.text ?? '')
     return writer !== undefined && writer.revision > thisWriter.revision ? [{ host, writer }] : []
   })

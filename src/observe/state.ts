@@ -208,25 +208,25 @@ export interface ObservedEtcd {
   trouble: string
 }
 
-export function reached(seen: ObservedState, host: NodeName): ReachedHost | undefined {
-  const found = seen.hosts.get(host)
+export function reached(observed: ObservedState, host: NodeName): ReachedHost | undefined {
+  const found = observed.hosts.get(host)
   return found?.kind === 'reached' ? found : undefined
 }
 
 /** The reached hosts, by the names of their nodes. */
-export function reachedHosts(seen: ObservedState): [NodeName, ReachedHost][] {
-  return [...seen.hosts].filter((entry): entry is [NodeName, ReachedHost] => entry[1].kind === 'reached')
+export function reachedHosts(observed: ObservedState): [NodeName, ReachedHost][] {
+  return [...observed.hosts].filter((entry): entry is [NodeName, ReachedHost] => entry[1].kind === 'reached')
 }
 
-/** Predicts the state of one host after a change, and leaves `seen` unchanged. */
+/** Predicts the state of one host after a change, and leaves `observed` unchanged. */
 export function withHost(
-  seen: ObservedState,
+  observed: ObservedState,
   host: NodeName,
   change: (before: ReachedHost) => Partial<ReachedHost>,
 ): ObservedState {
-  const before = reached(seen, host)
-  if (before === undefined) return seen
-  return { ...seen, hosts: new Map(seen.hosts).set(host, { ...before, ...change(before) }) }
+  const before = reached(observed, host)
+  if (before === undefined) return observed
+  return { ...observed, hosts: new Map(observed.hosts).set(host, { ...before, ...change(before) }) }
 }
 
 export function withFiles(

@@ -36,8 +36,8 @@ export function isStopped({ process, unit, storedBytes }: ReachedHost): boolean 
 }
 
 /** The size that the data needs according to the healthy members. Undefined if there are none. */
-export function neededBytes(seen: ObservedState): number | undefined {
-  const sizes = reachedHosts(seen).flatMap(([, on]) => (isHealthy(on) ? (on.etcd?.status?.dbSizeBytes ?? []) : []))
+export function neededBytes(observed: ObservedState): number | undefined {
+  const sizes = reachedHosts(observed).flatMap(([, on]) => (isHealthy(on) ? (on.etcd?.status?.dbSizeBytes ?? []) : []))
   return sizes.length === 0 ? undefined : Math.min(...sizes)
 }
 
@@ -45,15 +45,16 @@ export function neededBytes(seen: ObservedState): number | undefined {
  * Whether this stopped member would stop the writes of the whole cluster when it starts. Its file may be small now: it repeats all writes
  * that it has missed, also those that have filled the others before their space was reclaimed.
  */
-export function wouldRaiseAlarm(cluster: Cluster, name: NodeName, seen: ObservedState): boolean {
-  const on = reached(seen, name)
-  if (on === undefined || !isStopped(on) || activeAlarms(seen).length > 0) return false
+export function wouldRaiseAlarm(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
+  const on = reached(observed, name)
+  if (on === undefined || !isStopped(on) || activeAlarms(observed).length > 0) return false
   const [size, quota] = [on.storedBytes ?? 0, quotaNow(cluster, on) ?? Infinity]
   if (quota === Infinity) return false
-  const needed = neededBytes(seen) ?? Math.min(...reachedHosts(seen).map(([, each]) => each.storedBytes ?? Infinity))
+  const needed =
+    neededBytes(observed) ?? Math.min(...reachedHosts(observed).map(([, each]) => each.storedBytes ?? Infinity))
   if (isAtQuota(size, quota) && size - needed >= notableBytes(quota) / 2) return true
   const writtenS = ageS(on, databaseFile(clusterOn(cluster, name))) ?? 0
-  return reachedHosts(seen).some(([, each]) => (ageS(each, reclaimedMark(cluster)) ?? Infinity) < writtenS)
+  return reachedHosts(observed).some(([, each]) => (ageS(each, reclaimedMark(cluster)) ?? Infinity) < writtenS)
 }
 
 /** Ages can be compared between hosts whose clocks differ. A time in the future tells nothing. */

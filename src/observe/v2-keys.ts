@@ -7,9 +7,9 @@ import { isHealthy } from './members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from './state.ts'
 
 /** The first top-level keys of the v2 API, according to the members that know best. It works without quorum, and for stopped members. */
-export function v2KeysOf(seen: ObservedState): string[] {
+export function v2KeysOf(observed: ObservedState): string[] {
   // With this setting, etcd keeps the keys of the v2 API among the others.
-  const all = reachedHosts(seen).flatMap(([, on]) => (on.process?.environment[emulation] ? [] : [on]))
+  const all = reachedHosts(observed).flatMap(([, on]) => (on.process?.environment[emulation] ? [] : [on]))
   const healthy = all.filter((on) => isHealthy(on))
   const current = healthy.length > 0 ? healthy : all
   const serving = current.filter(({ v2 }) => v2?.isServed === true)
@@ -26,15 +26,15 @@ export function v2KeysText(keys: readonly string[]): string {
   return [...keys.slice(0, 3), ...(keys.length > 3 ? ['…'] : [])].join(', ').replaceAll(/\p{C}/gu, '?')
 }
 
-export function v2Warnings(seen: ObservedState): Problem[] {
-  const message = v2Sentence(v2KeysOf(seen))
+export function v2Warnings(observed: ObservedState): Problem[] {
+  const message = v2Sentence(v2KeysOf(observed))
   if (message === undefined) return []
   const next = 'save them separately, or move them to the v3 API: see "Keys of the v2 API" in docs/upgrades.md'
   return [{ error: new DeployError({ message, next }), warning: true }]
 }
 
-export function warnOfV2Keys({ emit }: { emit: Emit }, seen: ObservedState): void {
-  for (const { error } of v2Warnings(seen)) emit({ type: 'warning', message: error.message, next: error.next })
+export function warnOfV2Keys({ emit }: { emit: Emit }, observed: ObservedState): void {
+  for (const { error } of v2Warnings(observed)) emit({ type: 'warning', message: error.message, next: error.next })
 }
 
 /** Parses the lines `v2 served`, `v2 served KEY` and `v2 stored KEY` of a probe. */

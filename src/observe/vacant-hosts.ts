@@ -15,10 +15,10 @@ export interface VacantHost {
   member: MemberEntry
 }
 
-export function vacantHosts(cluster: Cluster, seen: ObservedState): VacantHost[] {
-  return (matchedMembers(cluster, seen) ?? []).flatMap((match) => {
+export function vacantHosts(cluster: Cluster, observed: ObservedState): VacantHost[] {
+  return (matchedMembers(cluster, observed) ?? []).flatMap((match) => {
     if (match.kind !== 'matched' || isAt(cluster, match.node, match.member)) return []
-    const on = reached(seen, match.node.name)
+    const on = reached(observed, match.node.name)
     return on !== undefined && isVacant(clusterOn(cluster, match.node), on)
       ? [{ node: match.node, member: match.member }]
       : []

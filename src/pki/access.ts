@@ -23,13 +23,13 @@ function problemBelow(path: string, root: string): ErrorFacts | undefined {
 
 function problemOf(path: string, root: string): ErrorFacts | undefined {
   // It was deleted after it was listed: a temporary directory of another run.
-  const seen = unlessGone(() => lstatSync(path), 'ENOENT')
-  if (seen === undefined) return undefined
-  if (seen.isSymbolicLink()) {
+  const stats = unlessGone(() => lstatSync(path), 'ENOENT')
+  if (stats === undefined) return undefined
+  if (stats.isSymbolicLink()) {
     const next = `replace the link with the directory itself, or set the directory's real path in the inventory: tls: { pki: { dir: '…' } }`
     return { message: `${path} is a symbolic link: private keys must be in a real directory`, next }
   }
-  if (path === root && !seen.isDirectory()) {
+  if (path === root && !stats.isDirectory()) {
     return {
       message: `${path} is not a directory`,
       next: `set a directory in the inventory: tls: { pki: { dir: '…' } }`,
@@ -38,12 +38,12 @@ function problemOf(path: string, root: string): ErrorFacts | undefined {
   const uid = process.getuid?.()
   // A system without user IDs has no file modes either.
   if (uid === undefined) return undefined
-  if (seen.uid !== uid) {
-    const message = `${path} belongs to user ID ${seen.uid}, but etcd-deploy runs as ${uid}`
+  if (stats.uid !== uid) {
+    const message = `${path} belongs to user ID ${stats.uid}, but etcd-deploy runs as ${uid}`
     return { message, next: `sudo chown -R ${uid} ${quoteIfNeeded(root)}` }
   }
-  if ((seen.mode & 0o077) === 0) return undefined
-  const mode = (seen.mode & 0o777).toString(8).padStart(4, '0')
+  if ((stats.mode & 0o077) === 0) return undefined
+  const mode = (stats.mode & 0o777).toString(8).padStart(4, '0')
   return {
     code: 'pki-exposed',
     message: `${path} is open to other users (mode ${mode})`,
@@ -51,9 +51,9 @@ function problemOf(path: string, root: string): ErrorFacts | undefined {
   }
 }
 
-function unlessGone<T>(look: () => T, ...codes: string[]): T | undefined {
+function unlessGone<T>(read: () => T, ...codes: string[]): T | undefined {
   try {
-    return look()
+    return read()
   } catch (error) {
     if (codes.some((code) => hasCode(error, code))) return undefined
     throw error

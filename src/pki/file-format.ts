@@ -6,10 +6,10 @@ export function withPlainLines(pem: string): string {
 }
 
 /** Says what a file is instead of a certificate or private key, and how to get one out of it. */
-export function notReadable(file: string, bytes: Uint8Array, wanted: 'certificate' | 'private key'): DeployError {
-  const found = formatOf(bytes, file, wanted)
+export function notReadable(file: string, bytes: Uint8Array, expected: 'certificate' | 'private key'): DeployError {
+  const found = formatOf(bytes, file, expected)
   return usageError(
-    `${file} contains no ${wanted} in PEM or DER${found === undefined ? '' : `: it is ${found.is}`}`,
+    `${file} contains no ${expected} in PEM or DER${found === undefined ? '' : `: it is ${found.is}`}`,
     found?.next ?? [],
   )
 }
@@ -17,7 +17,7 @@ export function notReadable(file: string, bytes: Uint8Array, wanted: 'certificat
 function formatOf(
   bytes: Uint8Array,
   file: string,
-  wanted: 'certificate' | 'private key',
+  expected: 'certificate' | 'private key',
 ): { is: string; next: string } | undefined {
   const [, label = ''] = /-----BEGIN ([A-Z0-9 ]+)-----/.exec(Buffer.from(bytes).toString('latin1')) ?? []
   const start = Buffer.from(bytes.subarray(0, 64)).toString('hex')
@@ -30,7 +30,7 @@ function formatOf(
       is: 'a Java key store',
       next: `keytool -importkeystore -srckeystore ${file} -destkeystore ca.p12 -deststoretype PKCS12, then --p12 ca.p12`,
     }
-  if (label.endsWith(wanted === 'certificate' ? 'CERTIFICATE' : 'PRIVATE KEY') && !label.startsWith('OPENSSH'))
+  if (label.endsWith(expected === 'certificate' ? 'CERTIFICATE' : 'PRIVATE KEY') && !label.startsWith('OPENSSH'))
     return {
       is: 'damaged or incomplete',
       next: `copy the file again, from -----BEGIN ${label}----- to the line with END`,

@@ -11,17 +11,17 @@ export type DesiredLeaf = Omit<LeafRequest, 'notBefore' | 'days'> & {
 }
 
 /** Reasons to reissue this certificate, one line for each difference. Empty if it is correct. */
-export function reissueReasons(leaf: KeyPair, wanted: DesiredLeaf): string[] {
+export function reissueReasons(leaf: KeyPair, desired: DesiredLeaf): string[] {
   const { certificate } = leaf
-  const lacking = usagesOf(wanted.kind).filter((usage) => !certificate.usages.includes(usage))
+  const lacking = usagesOf(desired.kind).filter((usage) => !certificate.usages.includes(usage))
   return [
-    ...(signedBy(certificate, wanted.ca)
+    ...(signedBy(certificate, desired.ca)
       ? []
-      : [`it is signed by "${certificate.issuer}", not by "${wanted.ca.subject}"`]),
+      : [`it is signed by "${certificate.issuer}", not by "${desired.ca.subject}"`]),
     ...(matchesKey(certificate, leaf.key) ? [] : ['the private key belongs to another certificate']),
-    ...(certificate.key === wanted.key ? [] : [`its key is ${certificate.key}, wanted ${wanted.key}`]),
-    ...subjectReasons(certificate.name, { ...wanted.subject, cn: wanted.cn }),
-    ...setReasons(certificate, wanted),
+    ...(certificate.key === desired.key ? [] : [`its key is ${certificate.key}, wanted ${desired.key}`]),
+    ...subjectReasons(certificate.name, { ...desired.subject, cn: desired.cn }),
+    ...setReasons(certificate, desired),
     // A certificate without extended key usages is valid for all of them.
     ...(certificate.usages.length > 0 ? lacking.map((usage) => `it lacks the extended key usage ${usage}`) : []),
   ]
@@ -48,18 +48,18 @@ const words: Record<keyof DistinguishedName | keyof Subject, string> = {
   locality: 'locality',
 }
 
-function subjectReasons(seen: DistinguishedName, wanted: DistinguishedName): string[] {
+function subjectReasons(observed: DistinguishedName, desired: DistinguishedName): string[] {
   const fields = Object.keys(words) as (keyof DistinguishedName)[]
   return fields
-    .filter((field) => seen[field] !== wanted[field])
-    .map((field) => `its ${words[field]} is ${quoted(seen[field])}, wanted ${quoted(wanted[field])}`)
+    .filter((field) => observed[field] !== desired[field])
+    .map((field) => `its ${words[field]} is ${quoted(observed[field])}, wanted ${quoted(desired[field])}`)
 }
 
-function setReasons(certificate: Certificate, wanted: DesiredLeaf): string[] {
-  const seen = new Set([...certificate.dnsNames, ...certificate.ipAddresses])
-  const names = new Set([...wanted.dnsNames, ...wanted.ipAddresses])
-  const missing = [...names].filter((name) => !seen.has(name))
-  const surplus = [...seen].filter((name) => !names.has(name) && wanted.mayName?.has(name) !== true)
+function setReasons(certificate: Certificate, desired: DesiredLeaf): string[] {
+  const present = new Set([...certificate.dnsNames, ...certificate.ipAddresses])
+  const names = new Set([...desired.dnsNames, ...desired.ipAddresses])
+  const missing = [...names].filter((name) => !present.has(name))
+  const surplus = [...present].filter((name) => !names.has(name) && desired.mayName?.has(name) !== true)
   return [
     ...(missing.length > 0 ? [`it does not name ${missing.join(', ')}`] : []),
     ...(surplus.length > 0 ? [`it names ${surplus.join(', ')}`] : []),

@@ -22,13 +22,13 @@ export function withIssuing(state: State, generation: number): State | undefined
 /** Returns undefined if hosts already trust exactly these CAs. */
 export function withTrusted(state: State, generations: readonly number[]): State | undefined {
   const { issues, trusted } = state.ca
-  const wanted = [...new Set(generations)]
-  const unknown = wanted.find((generation) => !state.authorities.some((ca) => ca.generation === generation))
+  const desired = [...new Set(generations)]
+  const unknown = desired.find((generation) => !state.authorities.some((ca) => ca.generation === generation))
   if (unknown !== undefined) throw refusal(`there is no CA of generation ${unknown}`)
-  if (!wanted.includes(issues))
+  if (!desired.includes(issues))
     throw refusal(`the CA of generation ${issues} signs certificates, so hosts must trust it`)
-  if (wanted.length === trusted.length && wanted.every((generation) => trusted.includes(generation))) return undefined
-  return withoutReachedTarget({ ...state, ca: { issues, trusted: wanted } })
+  if (desired.length === trusted.length && desired.every((generation) => trusted.includes(generation))) return undefined
+  return withoutReachedTarget({ ...state, ca: { issues, trusted: desired } })
 }
 
 /** The target of `rotate-certs --ca --to imported`, until a rotation to it has started. */

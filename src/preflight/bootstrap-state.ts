@@ -29,21 +29,21 @@ type Recorded = Remembered & { members?: readonly RecordedMember[] }
  */
 export function decideFormation(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   remembered: Recorded | undefined,
   freshToken: string,
   joins?: NodeName,
   on?: ReadonlySet<NodeName>,
 ): { formation: Formation } | { refused: Problem[] } {
-  const formed = remembered ?? reachedHosts(seen).find(([, host]) => host.formed !== undefined)?.[1].formed
-  const changed = on === undefined ? seen : { hosts: new Map([...seen.hosts].filter(([name]) => on.has(name))) }
-  if (formed !== undefined) return formedBefore(cluster, seen, changed, formed, joins)
+  const formed = remembered ?? reachedHosts(observed).find(([, host]) => host.formed !== undefined)?.[1].formed
+  const changed = on === undefined ? observed : { hosts: new Map([...observed.hosts].filter(([name]) => on.has(name))) }
+  if (formed !== undefined) return formedBefore(cluster, observed, changed, formed, joins)
   return bootstrapOrResume(cluster, changed, freshToken)
 }
 
 function formedBefore(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   changed: ObservedState,
   formed: Recorded,
   joins: NodeName | undefined,
@@ -56,8 +56,8 @@ function formedBefore(
   ]
   if (inUse.length > 0) return { refused: inUse }
   // If no member is healthy, none can be replaced: the members that have data must start first.
-  const serves = reachedHosts(seen).some(([, host]) => isHealthy(host))
-  const whole = reachedHosts(seen).filter(([name, host]) => hasWholeMember(clusterOn(cluster, name), host))
+  const serves = reachedHosts(observed).some(([, host]) => isHealthy(host))
+  const whole = reachedHosts(observed).filter(([name, host]) => hasWholeMember(clusterOn(cluster, name), host))
   const waiting = serves ? [] : whole.map(([name]) => name)
   const refused = hosts.flatMap(([name, host]) => {
     if (host.formed !== undefined && host.formed.clusterId !== formed.clusterId)
@@ -83,7 +83,7 @@ function formedBefore(
       if (owner.isInUse) return otherAccount(own, name, owner)
     }
     if (hasWholeMember(own, host) || runsOnDeletedData(own, host)) return []
-    return missing(cluster, name, host, seen, { waiting, recorded: formed.members })
+    return missing(cluster, name, host, observed, { waiting, recorded: formed.members })
   })
   if (refused.length > 0) return { refused }
   return { formation: { kind: 'formed', token: formed.token, clusterId: formed.clusterId } }
@@ -94,18 +94,18 @@ function missing(
   cluster: Cluster,
   name: NodeName,
   host: ReachedHost,
-  seen: ObservedState,
+  observed: ObservedState,
   { waiting, recorded }: { waiting: readonly NodeName[]; recorded: Recorded['members'] },
 ): Problem[] {
-  const gone = dataGone(cluster, name, host, { seen, waiting })
+  const gone = dataGone(cluster, name, host, { observed, waiting })
   const node = cluster.nodes.find((each) => each.name === name)
-  const members = memberList(seen)
+  const members = memberList(observed)
   if (node === undefined) return gone
-  if (members === undefined) return isNoMemberYet(cluster, node, recorded, seen) ? noMemberYet(name) : gone
+  if (members === undefined) return isNoMemberYet(cluster, node, recorded, observed) ? noMemberYet(name) : gone
   // A mistyped address leads to another host, while the member may be healthy at the address that etcd knows.
-  const misplaced = nodeProblems(cluster, node, seen)
+  const misplaced = nodeProblems(cluster, node, observed)
   if (misplaced.length > 0) return misplaced
-  const entry = memberOfNode(cluster, name, seen)
+  const entry = memberOfNode(cluster, name, observed)
   if (entry === undefined) return []
   return entry.name === '' ? unfinishedJoin(name, entry) : gone
 }
@@ -122,8 +122,10 @@ function noMemberYet(name: NodeName): Problem[] {
 }
 
 /** A member publishes its client URLs when it first starts, so a listed member without them has never started. */
-function hasNotPublished(name: NodeName, seen: ObservedState): boolean {
-  return memberList(seen)?.some((member) => member.clientUrls.length === 0 && ['', name].includes(member.name)) === true
+function hasNotPublished(name: NodeName, observed: ObservedState): boolean {
+  return (
+    memberList(observed)?.some((member) => member.clientUrls.length === 0 && ['', name].includes(member.name)) === true
+  )
 }
 
 function otherAccount({ paths, service }: HostCluster, name: NodeName, { user, group }: DataOwner): Problem[] {
@@ -141,10 +143,10 @@ function otherAccount({ paths, service }: HostCluster, name: NodeName, { user, g
 /** Without a record of a formed cluster, this is the first bootstrap, or an interrupted one, which resumes with its own token. */
 function bootstrapOrResume(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   freshToken: string,
 ): { formation: Formation } | { refused: Problem[] } {
-  const hosts = reachedHosts(seen)
+  const hosts = reachedHosts(observed)
   const hasData = ([name, host]: [NodeName, ReachedHost]): boolean => hasMemberData(clusterOn(cluster, name), host)
   const withData = hosts.filter(hasData)
   const begun = (withData.length > 0 ? withData : hosts).map(([name, host]) => ({
@@ -157,8 +159,8 @@ function bootstrapOrResume(
   if (withData.length > 0 && tokens.size > 1) return { refused: begun.flatMap(({ name }) => handBuilt(cluster, name)) }
   const wasReady = hosts.some(([, host]) => host.files.has(layoutOf(cluster).wasReady))
   if (wasReady) {
-    const gone = hosts.filter((each) => !hasData(each) && !hasNotPublished(each[0], seen))
-    if (gone.length > 0) return { refused: gone.flatMap(([name, host]) => dataGone(cluster, name, host, { seen })) }
+    const gone = hosts.filter((each) => !hasData(each) && !hasNotPublished(each[0], observed))
+    if (gone.length > 0) return { refused: gone.flatMap(([name, host]) => dataGone(cluster, name, host, { observed })) }
   }
   const bare = hosts.filter((each) => !hasData(each) && unmounted(clusterOn(cluster, each[0]), each[1]).length > 0)
   if (bare.length > 0) return { refused: bare.flatMap(([name, host]) => notMounted(cluster, name, host)) }
@@ -172,10 +174,10 @@ function tokenOn(cluster: Cluster, host: ReachedHost): string | undefined {
   return envValues(host.files.get(layoutOf(cluster).env)?.text ?? '')['ETCD_INITIAL_CLUSTER_TOKEN']
 }
 
-function otherCluster(host: NodeName, found: string, wanted: string): Problem[] {
+function otherCluster(host: NodeName, found: string, expected: string): Problem[] {
   return refusalOn(host, {
     code: 'other-cluster',
-    message: `${found}, but this cluster has ID ${wanted}`,
+    message: `${found}, but this cluster has ID ${expected}`,
     tried: 'compare the cluster IDs recorded on hosts and in pki/ with the running members',
     next: [
       'use the inventory and the pki/ directory that belong to these hosts',

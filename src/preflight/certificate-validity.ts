@@ -28,7 +28,7 @@ export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined,
  */
 export function validityProblems(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   store: PkiStore | undefined,
   restarted: ReadonlySet<NodeName> = new Set(),
 ): Problem[] {
@@ -36,13 +36,13 @@ export function validityProblems(
   const others = new Set(cluster.nodes.map(({ name }) => name).filter((name) => !restarted.has(name)))
   const authorities = store.trust().peer.map((certificate) => ({ of: 'the CA', certificate }))
   return [
-    ...reachedHosts(seen).flatMap(([host, on]) => {
+    ...reachedHosts(observed).flatMap(([host, on]) => {
       const own = memberLeaves(cluster, host, store).map(({ certificate }) => ({ of: 'its certificate', certificate }))
       return notYetValid(host, on.clock.hostMs, [...own, ...authorities])
     }),
     ...checkRevoked(cluster, store, restarted),
     ...asWarnings(checkRevoked(cluster, store, others)),
-    ...due(cluster, store, new Date(hostsClockMs(seen, Date.now(), cluster.tls.leafDays))),
+    ...due(cluster, store, new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))),
   ]
 }
 

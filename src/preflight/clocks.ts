@@ -7,8 +7,8 @@ import { durationText, offsetsOf, type Offset } from '../observe/clock-offsets.t
  * Each clock was read within an interval, so two clocks certainly differ by the distance of their intervals. The warning is about the clock
  * that differs from most others.
  */
-export function clockProblems(seen: ObservedState): Problem[] {
-  const clocks = offsetsOf(seen)
+export function clockProblems(observed: ObservedState): Problem[] {
+  const clocks = offsetsOf(observed)
   const [wrong] = clocks
     .map((one) => ({ one, others: clocks.filter((other) => distanceMs(one, other) > toleratedMs) }))
     .filter(({ others }) => others.length > 0)

@@ -11,11 +11,11 @@ import { otherPki } from './pki-match.ts'
 /** Refuses a copy of `pki/` from before a revocation: its CRL would let revoked clients connect again. */
 export async function checkCrlMatch(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   store: PkiStore | undefined,
 ): Promise<Problem[]> {
   if (store === undefined || cluster.tls.mode === 'off') return []
-  const hosts = reachedHosts(seen).flatMap(([host, on]) => {
+  const hosts = reachedHosts(observed).flatMap(([host, on]) => {
     const crl = listOn(on, layoutOf(cluster).clientCrl)
     const forgotten = crl?.revoked.find(({ serial }) => !store.isRevoked(serial))
     return crl === undefined || forgotten === undefined ? [] : [{ host, crl, serial: forgotten.serial }]
@@ -34,8 +34,12 @@ export async function checkCrlMatch(
 }
 
 /** The revocations that hosts have from a later copy of `pki/`. */
-export async function lackedRevocations(cluster: Cluster, seen: ObservedState, store: PkiStore): Promise<Revocation[]> {
-  const lists = reachedHosts(seen).flatMap(([, on]) => listOn(on, layoutOf(cluster).clientCrl) ?? [])
+export async function lackedRevocations(
+  cluster: Cluster,
+  observed: ObservedState,
+  store: PkiStore,
+): Promise<Revocation[]> {
+  const lists = reachedHosts(observed).flatMap(([, on]) => listOn(on, layoutOf(cluster).clientCrl) ?? [])
   const lacking = lists.filter(({ revoked }) => revoked.some(({ serial }) => !store.isRevoked(serial)))
   const ours = await Promise.all(lacking.map((crl) => isOurs(store, crl)))
   return lacking.filter((_, index) => ours[index]).flatMap(({ revoked }) => revoked)

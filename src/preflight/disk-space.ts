@@ -9,7 +9,7 @@ export function spaceProblems(
   cluster: Cluster,
   { name }: Node,
   on: ReachedHost,
-  seen: { hasQuorum: boolean },
+  observed: { hasQuorum: boolean },
 ): Problem[] {
   return [...on.space].flatMap(([path, { freeKiB, fileSystem }]) => {
     if (path === cluster.paths.bin) return areInstalled(cluster, on) ? [] : binarySpace(name, path, freeKiB)
@@ -20,7 +20,7 @@ export function spaceProblems(
         message: `${Math.round(freeKiB / 1024)} MiB are free for ${path}; at least ${neededMiB(on)} are needed`,
         tried: `df ${path}`,
         next: [
-          ...(seen.hasQuorum ? copiesToDelete(name, path, on) : []),
+          ...(observed.hasQuorum ? copiesToDelete(name, path, on) : []),
           on.formed === undefined
             ? `free space, or set ${pathKey(cluster, name, 'data')} to a larger disk`
             : 'free space, or make the disk larger',

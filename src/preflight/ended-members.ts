@@ -19,9 +19,9 @@ export class EndedMemberWarning extends DeployError {
   }
 }
 
-export function endedProblems(cluster: Cluster, store: PkiStore | undefined, seen: ObservedState): Problem[] {
+export function endedProblems(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): Problem[] {
   // For reached hosts in the inventory, each command reads for itself what runs there.
-  const nodes = cluster.nodes.filter(({ name }) => reached(seen, name) !== undefined)
+  const nodes = cluster.nodes.filter(({ name }) => reached(observed, name) !== undefined)
   // `up` and `recover` look for gone members themselves, and report what they find.
   return endedMembersOf({ nodes }, store)
     .filter(({ gone }) => gone !== true)
@@ -75,8 +75,8 @@ function goneWarning({ nodes }: Cluster, member: EndedMember, place: string, sta
 }
 
 /** Hosts that cannot join the present cluster yet, because they still have their member of an ended one. */
-export function checkEndedMembers(seen: ObservedState, store: PkiStore | undefined): Problem[] {
-  return reachedHosts(seen).flatMap(([host, { formed }]) => {
+export function checkEndedMembers(observed: ObservedState, store: PkiStore | undefined): Problem[] {
+  return reachedHosts(observed).flatMap(([host, { formed }]) => {
     const ended = store === undefined || formed === undefined ? undefined : endedCluster(store, formed.clusterId)
     if (ended === undefined) return []
     return refusalOn(host, {
@@ -94,9 +94,9 @@ export function checkEndedMembers(seen: ObservedState, store: PkiStore | undefin
 }
 
 /** The nodes that `recover` has given up, and that are in the inventory again with their old member. */
-export function returnedNodes({ nodes }: Cluster, seen: ObservedState, store: PkiStore | undefined): Node[] {
+export function returnedNodes({ nodes }: Cluster, observed: ObservedState, store: PkiStore | undefined): Node[] {
   return nodes.filter((node) => {
-    const clusterId = reached(seen, node.name)?.formed?.clusterId
+    const clusterId = reached(observed, node.name)?.formed?.clusterId
     const ended = store === undefined || clusterId === undefined ? undefined : endedCluster(store, clusterId)
     return ended?.members?.some((member) => member.gone === true && isSamePlace(node, member)) === true
   })

@@ -7,10 +7,10 @@ import { reachedHosts, type ObservedState } from '../observe/state.ts'
  * has. In other modes it cannot check that a restarted member is healthy, so it must not restart any. Such a member answers and has no
  * alarm, but rejects all reads (since 3.5.30 and 3.6.11, also requests for its status).
  */
-export function authProblems(cluster: Cluster, seen: ObservedState): Problem[] {
+export function authProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const { mode, clientCertAuth = true } = cluster.tls
   if (mode === 'mutual' && clientCertAuth) return []
-  const refusing = reachedHosts(seen).find(([, { etcd }]) => {
+  const refusing = reachedHosts(observed).find(([, { etcd }]) => {
     return etcd?.refusesReads === true && (etcd.status?.errors ?? []).length === 0
   })
   if (refusing === undefined) return []

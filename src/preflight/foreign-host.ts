@@ -6,17 +6,17 @@ import { checkOtherEtcd } from '../observe/other-processes.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 
 /** Reasons not to create a member on a host: another etcd runs there, or has data there. */
-export function checkHostIsFree(cluster: Cluster, node: Node, seen: ObservedState): Problem[] {
-  const on = reached(seen, node.name)
+export function checkHostIsFree(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
+  const on = reached(observed, node.name)
   if (on === undefined) return []
   const traces = checkForeignTraces(cluster, node.name, on)
   const running = traces.length > 0 ? traces : checkOtherEtcd(cluster, node, on)
-  return running.length > 0 ? running : checkForeignData(cluster, node.name, on, clusterIdOf(seen))
+  return running.length > 0 ? running : checkForeignData(cluster, node.name, on, clusterIdOf(observed))
 }
 
 /** The cluster ID that a healthy member reports or a host has recorded. */
-function clusterIdOf(seen: ObservedState): string | undefined {
-  const hosts = reachedHosts(seen).map(([, on]) => on)
+function clusterIdOf(observed: ObservedState): string | undefined {
+  const hosts = reachedHosts(observed).map(([, on]) => on)
   return (
     hosts.find(({ etcd }) => etcd?.healthy === true)?.etcd?.clusterId ??
     hosts.find(({ formed }) => formed !== undefined)?.formed?.clusterId

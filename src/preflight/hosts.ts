@@ -31,31 +31,33 @@ interface Purpose {
 /** Every reason why a change of these hosts would fail, found before any change. */
 export function preflight(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   { isFormed, on, command, keepsFiles = false }: Purpose,
 ): Problem[] {
   return [
     ...cluster.nodes.flatMap((node) => {
-      const host = reached(seen, node.name)
+      const host = reached(observed, node.name)
       const isChanged = on?.has(node.name) !== false
-      if (host !== undefined) return isChanged ? hostProblems(cluster, node, host, { seen, keepsFiles }) : []
-      if (!isChanged) return asWarnings(unreachableProblems(node, seen, { forming: false }))
-      const isMember = isFormed && mayBeMember(cluster, node, seen)
-      return unreachableProblems(node, seen, {
+      if (host !== undefined) return isChanged ? hostProblems(cluster, node, host, { observed, keepsFiles }) : []
+      if (!isChanged) return asWarnings(unreachableProblems(node, observed, { forming: false }))
+      const isMember = isFormed && mayBeMember(cluster, node, observed)
+      return unreachableProblems(node, observed, {
         forming: !isFormed,
-        also: isMember ? [...leavingOut(cluster, seen, command), ...waysWithout(cluster, node.name, seen)] : [],
+        also: isMember ? [...leavingOut(cluster, observed, command), ...waysWithout(cluster, node.name, observed)] : [],
       })
     }),
     // One host reports it, but it applies to the whole cluster.
-    ...authProblems(cluster, seen),
-    ...[...clockProblems(seen), ...formerConfigProblems(cluster, seen)].filter((problem) => concerns(problem, on)),
+    ...authProblems(cluster, observed),
+    ...[...clockProblems(observed), ...formerConfigProblems(cluster, observed)].filter((problem) =>
+      concerns(problem, on),
+    ),
   ]
 }
 
 /** The command that changes the other hosts meanwhile. */
-function leavingOut(cluster: Cluster, seen: ObservedState, command: Purpose['command']): string[] {
-  const others = reachedHosts(seen).map(([host]) => host)
-  return command !== undefined && hasQuorum(cluster, seen)
+function leavingOut(cluster: Cluster, observed: ObservedState, command: Purpose['command']): string[] {
+  const others = reachedHosts(observed).map(([host]) => host)
+  return command !== undefined && hasQuorum(cluster, observed)
     ? [`to leave this host out for now: etcd-deploy ${command} --on ${others.join(',')}`]
     : []
 }
@@ -64,7 +66,7 @@ function hostProblems(
   cluster: Cluster,
   node: Node,
   on: ReachedHost,
-  { seen, keepsFiles }: { seen: ObservedState; keepsFiles: boolean },
+  { observed, keepsFiles }: { observed: ObservedState; keepsFiles: boolean },
 ): Problem[] {
   const traces = checkForeignTraces(cluster, node.name, on)
   const foreign = traces.length > 0 ? traces : checkOtherEtcd(cluster, node, on)
@@ -73,19 +75,19 @@ function hostProblems(
   return [
     ...systemProblems(node, on),
     ...recorderProblems(node, on),
-    ...networkProblems(cluster, node, on, seen),
+    ...networkProblems(cluster, node, on, observed),
     ...(keepsFiles ? [] : foreignWrapper(cluster, node.name, on)),
     ...missingBinaries(cluster, node, on),
     ...pathProblems(cluster, node, on),
-    ...spaceProblems(cluster, node, on, { hasQuorum: hasQuorum(cluster, seen) }),
+    ...spaceProblems(cluster, node, on, { hasQuorum: hasQuorum(cluster, observed) }),
     ...serviceProblems(cluster, node, on),
     ...settingsFitProblems(cluster, node, on),
   ]
 }
 
 /** `up` follows an edit of `paths.config`, but leaves the private keys in the previous directory. Afterwards no file names that directory. */
-function formerConfigProblems(cluster: Cluster, seen: ObservedState): Problem[] {
-  const found = reachedHosts(seen).flatMap(([host, on]) => {
+function formerConfigProblems(cluster: Cluster, observed: ObservedState): Problem[] {
+  const found = reachedHosts(observed).flatMap(([host, on]) => {
     const config = formerConfigOf(cluster, on)
     return config === undefined ? [] : [{ host, config }]
   })

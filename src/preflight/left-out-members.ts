@@ -10,11 +10,11 @@ import { recoverAdvice } from './quorum/lost.ts'
  * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the others wait for it, and no
  * edit of the inventory changes that.
  */
-export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, seen: ObservedState): Problem[] {
-  const waits = reachedHosts(seen).some(
+export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): Problem[] {
+  const waits = reachedHosts(observed).some(
     ([, { etcd }]) => etcd?.status !== undefined && etcd.status.leader === undefined,
   )
-  if (!waits || memberList(seen) !== undefined) return []
+  if (!waits || memberList(observed) !== undefined) return []
   const members = store?.formed?.members ?? []
   const missing = members.filter((member) => !cluster.nodes.some((node) => isSamePlace(node, member)))
   if (missing.length === 0) return []

@@ -11,55 +11,55 @@ import { recoverAdvice } from './quorum/lost.ts'
  * Whether a host may be lost: nothing answers at its SSH address, and no other member is connected to its member. A host that only refuses
  * the login still has its member and data, so advice to remove them would do harm.
  */
-export function mayBeLost(cluster: Cluster, name: NodeName, seen: ObservedState): boolean {
-  const found = seen.hosts.get(name)
+export function mayBeLost(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
+  const found = observed.hosts.get(name)
   const isSilent = found?.kind === 'unreachable' && found.error instanceof HostSilent
-  return isSilent && !hasPeerConnection(seen, memberOfNode(cluster, name, seen)?.peerUrls ?? [])
+  return isSilent && !hasPeerConnection(observed, memberOfNode(cluster, name, observed)?.peerUrls ?? [])
 }
 
 /** Advice for a formed cluster with a host that cannot be read. If no host answers, their addresses have probably changed. */
-export function waysWithout(cluster: Cluster, name: NodeName, seen: ObservedState): string[] {
-  if (!mayBeLost(cluster, name, seen)) return []
-  const lost = lostHosts(cluster, seen)
+export function waysWithout(cluster: Cluster, name: NodeName, observed: ObservedState): string[] {
+  if (!mayBeLost(cluster, name, observed)) return []
+  const lost = lostHosts(cluster, observed)
   if (lost.length === cluster.nodes.length)
     return [
       'if the hosts have new addresses: etcd-deploy change-ip --map OLD=NEW,…',
       `if all hosts are permanently lost: enter new ones in the inventory, then etcd-deploy recover --gone ${lost.join(',')} --from SNAPSHOT`,
     ]
-  if (isQuorumLost(cluster, lost, seen)) return [recoverAdvice(lost)]
+  if (isQuorumLost(cluster, lost, observed)) return [recoverAdvice(lost)]
   return [
     `if the host is permanently lost: etcd-deploy member replace ${name} --with ADDRESS, or etcd-deploy member remove ${name}`,
   ]
 }
 
 /** For `status`, which otherwise lists only the single hosts. `voters`: the names of the members, if they differ from the nodes. */
-export function lostQuorumProblems(cluster: Cluster, seen: ObservedState, voters?: readonly NodeName[]): Problem[] {
-  const lost = lostHosts(cluster, seen)
-  const isFormed = learnersLeft(seen) > 0 || reachedHosts(seen).some(([, { formed }]) => formed !== undefined)
+export function lostQuorumProblems(cluster: Cluster, observed: ObservedState, voters?: readonly NodeName[]): Problem[] {
+  const lost = lostHosts(cluster, observed)
+  const isFormed = learnersLeft(observed) > 0 || reachedHosts(observed).some(([, { formed }]) => formed !== undefined)
   const nodes = voters?.map((name) => ({ name })) ?? cluster.nodes
   const lostVoters = lost.filter((name) => voters?.includes(name) !== false)
-  if (!isFormed || !isQuorumLost({ nodes }, lostVoters, seen)) return []
+  if (!isFormed || !isQuorumLost({ nodes }, lostVoters, observed)) return []
   return [
     warningOn(lost.join(', '), { message: 'the other members are too few for a quorum', next: recoverAdvice(lost) }),
   ]
 }
 
-function lostHosts(cluster: Cluster, seen: ObservedState): NodeName[] {
-  return cluster.nodes.map(({ name }) => name).filter((name) => mayBeLost(cluster, name, seen))
+function lostHosts(cluster: Cluster, observed: ObservedState): NodeName[] {
+  return cluster.nodes.map(({ name }) => name).filter((name) => mayBeLost(cluster, name, observed))
 }
 
 function isQuorumLost(
   { nodes }: { nodes: readonly { name: NodeName }[] },
   lost: readonly NodeName[],
-  seen: ObservedState,
+  observed: ObservedState,
 ): boolean {
   // Members may serve although their hosts refuse the login.
-  const serves = reachedHosts(seen).some(([, on]) => isHealthy(on))
-  const voters = nodes.length - learnersLeft(seen)
+  const serves = reachedHosts(observed).some(([, on]) => isHealthy(on))
+  const voters = nodes.length - learnersLeft(observed)
   return !serves && lost.length > 0 && voters - lost.length < quorumOf(voters)
 }
 
 /** Without quorum, etcd returns no member list, but each learner reports its own role. */
-function learnersLeft(seen: ObservedState): number {
-  return reachedHosts(seen).filter(([, { etcd }]) => etcd?.status?.isLearner === true).length
+function learnersLeft(observed: ObservedState): number {
+  return reachedHosts(observed).filter(([, { etcd }]) => etcd?.status?.isLearner === true).length
 }

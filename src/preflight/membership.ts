@@ -21,23 +21,25 @@ import type { RemovedMember } from '../desired/state.ts'
 import { pushedVersion } from '../observe/pushed-version.ts'
 
 /** Differences that `up` must not fix by itself: each has its own command, which protects quorum and data. */
-export function membershipProblems(cluster: Cluster, observed: ObservedState, coming: Coming = {}): Problem[] {
+export function membershipProblems(cluster: Cluster, withRemoved: ObservedState, coming: Coming = {}): Problem[] {
   const { joins, leaves } = coming
   // The member that is being removed may be the reason why another one cannot be identified.
-  const seen =
-    leaves === undefined ? observed : withMembers(observed, (members) => members.filter(({ id }) => id !== leaves.id))
-  const versions = versionProblems(cluster, observed, coming)
-  const unclear = identityProblems(cluster, seen)
+  const observed =
+    leaves === undefined
+      ? withRemoved
+      : withMembers(withRemoved, (members) => members.filter(({ id }) => id !== leaves.id))
+  const versions = versionProblems(cluster, withRemoved, coming)
+  const unclear = identityProblems(cluster, observed)
   if (unclear.length > 0) return [...versions, ...unclear]
-  const elsewhere = wrongHostProblems(cluster, seen, joins)
+  const elsewhere = wrongHostProblems(cluster, observed, joins)
   if (elsewhere.length > 0) return [...versions, ...elsewhere]
-  if (memberList(seen) === undefined) return [...versions, ...movedBySettings(cluster, seen)]
+  if (memberList(observed) === undefined) return [...versions, ...movedBySettings(cluster, observed)]
   return [
     ...versions,
     // A dead member must be removed first: while a member is down, etcd rejects every add. If several are to be removed, each has its own
     // run.
-    ...(leaves === undefined ? unlisted(cluster, seen) : []),
-    ...memberProblems(cluster, seen, coming),
+    ...(leaves === undefined ? unlisted(cluster, observed) : []),
+    ...memberProblems(cluster, observed, coming),
   ]
 }
 
@@ -45,14 +47,14 @@ export function membershipProblems(cluster: Cluster, observed: ObservedState, co
  * If no member returns the member list, the settings on the hosts show where etcd knows its members. With other addresses in these
  * settings, the members would never find each other again.
  */
-function movedBySettings(cluster: Cluster, seen: ObservedState): Problem[] {
+function movedBySettings(cluster: Cluster, observed: ObservedState): Problem[] {
   return cluster.nodes.flatMap((node) => {
-    const stands = presentEndpoints(cluster, node.name, seen)
+    const stands = presentEndpoints(cluster, node.name, observed)
     if (stands === undefined) return []
     const isThere = [node, node.formerly].some(
       (place) => place?.peer.address === stands.peer.address && place.peer.port === stands.peer.port,
     )
-    return isThere ? [] : moved(cluster, node, formerPeerUrl(cluster, stands), seen)
+    return isThere ? [] : moved(cluster, node, formerPeerUrl(cluster, stands), observed)
   })
 }
 
@@ -65,17 +67,17 @@ interface Coming {
 }
 
 /** How a member in etcd's list differs from its node, even if it is not fully added yet. */
-export function nodeProblems(cluster: Cluster, node: Node, seen: ObservedState): Problem[] {
-  const versions = versionProblems(cluster, seen).filter(({ error }) => error.host === node.name)
-  const unclear = nodeIdentityProblems(cluster, node.name, seen)
+export function nodeProblems(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
+  const versions = versionProblems(cluster, observed).filter(({ error }) => error.host === node.name)
+  const unclear = nodeIdentityProblems(cluster, node.name, observed)
   if (unclear.length > 0) return [...versions, ...unclear]
-  const member = memberOfNode(cluster, node.name, seen)
-  return [...versions, ...(member === undefined ? [] : differs(cluster, node, member, seen))]
+  const member = memberOfNode(cluster, node.name, observed)
+  return [...versions, ...(member === undefined ? [] : differs(cluster, node, member, observed))]
 }
 
-export function versionProblems(cluster: Cluster, seen: ObservedState, { mixesReleases }: Coming = {}): Problem[] {
+export function versionProblems(cluster: Cluster, observed: ObservedState, { mixesReleases }: Coming = {}): Problem[] {
   if (mixesReleases === true) return []
-  return reachedHosts(seen).flatMap(([host, on]) => {
+  return reachedHosts(observed).flatMap(([host, on]) => {
     // Without data, no member has run on the host, so an interrupted bootstrap may resume with another version.
     const pushed = hasMemberData(clusterOn(cluster, host), on) ? pushedVersion(cluster, on) : undefined
     const version = on.etcd?.status?.version ?? pushed
@@ -92,11 +94,11 @@ export function versionProblems(cluster: Cluster, seen: ObservedState, { mixesRe
   })
 }
 
-function unlisted(cluster: Cluster, seen: ObservedState): Problem[] {
-  const unknown = (matchedMembers(cluster, seen) ?? []).filter(({ kind }) => kind === 'unknown')
+function unlisted(cluster: Cluster, observed: ObservedState): Problem[] {
+  const unknown = (matchedMembers(cluster, observed) ?? []).filter(({ kind }) => kind === 'unknown')
   return unknown.flatMap(({ member }) => {
-    const name = nameOf(cluster, seen, member)
-    const advice = unlistedAdvice(cluster, seen, member)
+    const name = nameOf(cluster, observed, member)
+    const advice = unlistedAdvice(cluster, observed, member)
     if (name !== member.name && member.name !== '')
       return refused(
         name,
@@ -114,14 +116,14 @@ function unlisted(cluster: Cluster, seen: ObservedState): Problem[] {
   })
 }
 
-function memberProblems(cluster: Cluster, seen: ObservedState, { joins, leaves }: Coming): Problem[] {
-  if (memberList(seen)?.length === 0) return []
+function memberProblems(cluster: Cluster, observed: ObservedState, { joins, leaves }: Coming): Problem[] {
+  if (memberList(observed)?.length === 0) return []
   return cluster.nodes
     .filter(({ name }) => name !== joins && name !== leaves?.name)
     .flatMap((node) => {
-      const member = memberOfNode(cluster, node.name, seen)
+      const member = memberOfNode(cluster, node.name, observed)
       if (member === undefined) {
-        const keep = checkNewerData(cluster, node, seen)
+        const keep = checkNewerData(cluster, node, observed)
         if (keep.length > 0) return keep
         return refused(
           node.name,
@@ -129,18 +131,18 @@ function memberProblems(cluster: Cluster, seen: ObservedState, { joins, leaves }
           [`etcd-deploy member add ${node.name}`],
         )
       }
-      const found = differs(cluster, node, member, seen)
+      const found = differs(cluster, node, member, observed)
       // A run that adds or removes a member deals with that member alone.
       const isLeftOver = member.isLearner && joins === undefined && leaves === undefined
       return found.length === 0 && isLeftOver ? unfinishedJoin(node.name, member) : found
     })
 }
 
-function differs(cluster: Cluster, node: Node, member: MemberEntry, seen: ObservedState): Problem[] {
+function differs(cluster: Cluster, node: Node, member: MemberEntry, observed: ObservedState): Problem[] {
   const [now] = member.peerUrls
   if (now !== undefined && !(isAt(cluster, node, member) && hasDesiredProtocol(cluster, node, member)))
-    return moved(cluster, node, now, seen)
-  const on = reached(seen, node.name)
+    return moved(cluster, node, now, observed)
+  const on = reached(observed, node.name)
   // A member publishes its name when it starts, so a conversion can change it, and a return changes it back.
   const isOfOtherTool = on?.found !== undefined || on?.isReturned === true
   if (member.name === '' || member.name === node.name || isOfOtherTool) return []
@@ -160,11 +162,11 @@ function hasDesiredProtocol({ tls, ...rest }: Cluster, node: Node, { peerUrls }:
   return tls.plain !== undefined || peerUrls.some((url) => url.startsWith(protocol))
 }
 
-function moved(cluster: Cluster, node: Node, now: string, seen: ObservedState): Problem[] {
+function moved(cluster: Cluster, node: Node, now: string, observed: ObservedState): Problem[] {
   const { name } = node
-  const wanted = peerUrl(cluster, node)
-  const [before, after] = [new URL(now), new URL(wanted)]
-  const message = `etcd knows ${name} at ${now}, the inventory says ${wanted}`
+  const desired = peerUrl(cluster, node)
+  const [before, after] = [new URL(now), new URL(desired)]
+  const message = `etcd knows ${name} at ${now}, the inventory says ${desired}`
   if (before.protocol !== after.protocol) {
     const next =
       after.protocol === 'https:'
@@ -173,19 +175,19 @@ function moved(cluster: Cluster, node: Node, now: string, seen: ObservedState): 
     return refused(name, { code: 'address-differs', message }, [next])
   }
   const { address } = node.peer
-  const other = memberList(seen)?.find((member) => member.peerUrls[0] !== now && isAt(cluster, node, member))
+  const other = memberList(observed)?.find((member) => member.peerUrls[0] !== now && isAt(cluster, node, member))
   if (other !== undefined)
     return mistaken(cluster, node, message, [
       `correct the address of ${name}: ${address} is the address of ${other.name || other.id}`,
       `or, if the hosts have swapped addresses: move one of them to a third address first, with etcd-deploy change-ip`,
     ])
-  const on = reached(seen, name)
+  const on = reached(observed, name)
   if (on !== undefined && isVacant(clusterOn(cluster, node), on))
     return mistaken(cluster, node, `${message}, where ${name} has no data`, [
       `correct the address of ${name}`,
       `or, if the previous host is lost: etcd-deploy member replace ${name}`,
     ])
-  const command = changeIpLine(node, [before, after], presentEndpoints(cluster, name, seen))
+  const command = changeIpLine(node, [before, after], presentEndpoints(cluster, name, observed))
   return mistaken(cluster, node, message, [command, `or, if the inventory is wrong: correct the address of ${name}`], 1)
 }
 
@@ -205,8 +207,8 @@ function mistaken(cluster: Cluster, node: Node, message: string, next: string[],
   ]
 }
 
-function presentEndpoints(cluster: Cluster, name: NodeName, seen: ObservedState): Endpoints | undefined {
-  const on = reached(seen, name)
+function presentEndpoints(cluster: Cluster, name: NodeName, observed: ObservedState): Endpoints | undefined {
+  const on = reached(observed, name)
   return on && endpointsOn(cluster, on)
 }
 

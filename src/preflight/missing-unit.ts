@@ -4,8 +4,8 @@ import type { Cluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 
 /** `restart` and `start` write no files, so they cannot start members whose unit is missing or masked. */
-export function missingUnits({ service }: Cluster, seen: ObservedState, on?: ReadonlySet<NodeName>): Problem[] {
-  const units = reachedHosts(seen).filter(([host, { unit }]) => !unit.loaded && on?.has(host) !== false)
+export function missingUnits({ service }: Cluster, observed: ObservedState, on?: ReadonlySet<NodeName>): Problem[] {
+  const units = reachedHosts(observed).filter(([host, { unit }]) => !unit.loaded && on?.has(host) !== false)
   const masked = units.filter(([, { unit }]) => unit.isMasked === true).map(([host]) => host)
   const missing = units.map(([host]) => host).filter((host) => !masked.includes(host))
   return [

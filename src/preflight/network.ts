@@ -12,12 +12,12 @@ import { reached, type ReachedHost, type ObservedState } from '../observe/state.
 import { takenPorts } from '../observe/network/port-conflicts.ts'
 
 /** Checks that the member can listen on its ports and addresses, and reach its peers. */
-export function networkProblems(cluster: Cluster, node: Node, on: ReachedHost, seen: ObservedState): Problem[] {
+export function networkProblems(cluster: Cluster, node: Node, on: ReachedHost, observed: ObservedState): Problem[] {
   return [
     ...portProblems(cluster, node, on),
     ...addressProblems(node, on),
-    ...peerNameProblems(cluster, node, on, seen),
-    ...peerProblems(cluster, node, on, seen),
+    ...peerNameProblems(cluster, node, on, observed),
+    ...peerProblems(cluster, node, on, observed),
   ]
 }
 
@@ -79,12 +79,12 @@ function addressProblems(node: Node, on: ReachedHost): Problem[] {
 }
 
 /** Skips unreachable peers, and peers that lack their own address: another check reports those. */
-function peerProblems(cluster: Cluster, node: Node, on: ReachedHost, seen: ObservedState): Problem[] {
+function peerProblems(cluster: Cluster, node: Node, on: ReachedHost, observed: ObservedState): Problem[] {
   const { name } = node
   const isBehind = (other: string): boolean =>
     cluster.nodes.some((there) => there.name === other && leadsBack(node, there))
   return [...on.peers]
-    .filter(([other, state]) => (state !== 'open' || isBehind(other)) && hasItsAddress(cluster, other, seen))
+    .filter(([other, state]) => (state !== 'open' || isBehind(other)) && hasItsAddress(cluster, other, observed))
     .map(([other, state]) => {
       const there = cluster.nodes.find((node) => node.name === other)
       const peer = there?.peer
@@ -108,7 +108,7 @@ function peerProblems(cluster: Cluster, node: Node, on: ReachedHost, seen: Obser
           tried: `connect to ${peer?.address}:${peer?.port} from ${name}`,
           next: `compare \`ip route\` on ${name} with the address; if the hosts have both, use their IPv4 or their IPv6 addresses for all`,
         })
-      const on = reached(seen, other)
+      const on = reached(observed, other)
       return errorOn(name, {
         code: 'peer-port-blocked',
         message: `${name} cannot connect to the peer port of ${other}: ${
@@ -124,8 +124,8 @@ function peerProblems(cluster: Cluster, node: Node, on: ReachedHost, seen: Obser
     })
 }
 
-function hasItsAddress(cluster: Cluster, name: string, seen: ObservedState): boolean {
-  const [node, host] = [cluster.nodes.find((each) => each.name === name), reached(seen, name)]
+function hasItsAddress(cluster: Cluster, name: string, observed: ObservedState): boolean {
+  const [node, host] = [cluster.nodes.find((each) => each.name === name), reached(observed, name)]
   return node !== undefined && host !== undefined && absentAddresses([node.peer.listen], host).length === 0
 }
 

@@ -47,9 +47,9 @@ export function foreignWrapper(cluster: Cluster, name: NodeName, on: ReachedHost
 
 function noDirectory({ paths }: HostCluster, name: NodeName, on: ReachedHost): Problem[] {
   return [paths.bin, paths.config, paths.data, paths.wal, `${paths.data}/member`].flatMap((path) => {
-    const seen = path === undefined ? undefined : on.files.get(path)
-    if (path === undefined || seen === undefined || seen.type === 'directory') return []
-    if (seen.type !== 'link')
+    const observed = path === undefined ? undefined : on.files.get(path)
+    if (path === undefined || observed === undefined || observed.type === 'directory') return []
+    if (observed.type !== 'link')
       return [
         errorOn(name, {
           message: `${path} is not a directory`,

@@ -7,9 +7,9 @@ import type { ObservedState } from '../observe/state.ts'
 import { isRemoved } from '../observe/members.ts'
 
 /** Hosts that were unreachable when their members were removed, and still need a cleanup. */
-export function leftProblems(cluster: Cluster, left: readonly Left[], seen: ObservedState): Problem[] {
+export function leftProblems(cluster: Cluster, left: readonly Left[], observed: ObservedState): Problem[] {
   return left
-    .filter((each) => !isMoot(cluster, each) && isRemoved(each.memberId, seen))
+    .filter((each) => !isMoot(cluster, each) && isRemoved(each.memberId, observed))
     .map(({ node, since }) =>
       warningOn(node.name, {
         message: `removed from the cluster on ${since.slice(0, 10)}, but its host still needs a cleanup: ${toBeFeared}`,

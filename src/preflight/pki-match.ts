@@ -10,13 +10,13 @@ import { hasMemberData } from '../observe/member-data.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 
 /** Refuses to create a CA if the cluster already has one: a second CA would lock out all members and clients. */
-export function checkPkiMatch(cluster: Cluster, seen: ObservedState, store: PkiStore | undefined): Problem[] {
+export function checkPkiMatch(cluster: Cluster, observed: ObservedState, store: PkiStore | undefined): Problem[] {
   const at = layoutOf(cluster)
-  return reachedHosts(seen).flatMap(([host, on]) => {
-    const other = (headline: Headline, wanted: string, alternative?: string): Problem[] =>
-      otherPki(cluster, host, headline, wanted, alternative)
+  return reachedHosts(observed).flatMap(([host, on]) => {
+    const other = (headline: Headline, expected: string, alternative?: string): Problem[] =>
+      otherPki(cluster, host, headline, expected, alternative)
     const authorities = certificatesIn(on, at.peerCa)
-    const wanted = authorities.map((ca) => `${ca.subject}, SHA-256 ${ca.fingerprint}`).join('; ')
+    const expected = authorities.map((ca) => `${ca.subject}, SHA-256 ${ca.fingerprint}`).join('; ')
     if (store === undefined) {
       if (authorities.length > 0)
         return other(
@@ -24,7 +24,7 @@ export function checkPkiMatch(cluster: Cluster, seen: ObservedState, store: PkiS
             code: 'pki-missing',
             message: 'this host has certificates of this cluster, but the controller has no pki/',
           },
-          wanted,
+          expected,
         )
       // Data without a sign of etcd-deploy is refused in bootstrap-state.ts.
       const begun = ownershipOf(cluster, on, 'settings').kind === 'ours' && hasMemberData(clusterOn(cluster, host), on)
@@ -41,7 +41,7 @@ export function checkPkiMatch(cluster: Cluster, seen: ObservedState, store: PkiS
     if (authorities.length > 0 && unknown.length === authorities.length)
       return other(
         { code: 'pki-of-another', message: `this host trusts another CA than the one in ${store.folder}` },
-        wanted,
+        expected,
       )
     // The rotation was started with another copy. This one would remove the CA that clients have already received.
     if (unknown.length > 0)
@@ -65,7 +65,7 @@ export function checkPkiMatch(cluster: Cluster, seen: ObservedState, store: PkiS
           code: 'pki-outdated',
           message: `${store.folder} is an older copy: it has an unfinished CA rotation that this host has finished`,
         },
-        `the copy that trusts ${wanted} alone`,
+        `the copy that trusts ${expected} alone`,
       )
     const unknownLeaf = [at.serverCert, at.peerCert]
       .flatMap((path) => certificatesIn(on, path))
@@ -104,13 +104,13 @@ export function otherPki(
   cluster: Cluster,
   host: string,
   headline: Headline,
-  wanted: string,
+  expected: string,
   alternative?: string,
 ): Problem[] {
   return refusalOn(host, {
     ...headline,
     tried: `compare the host's CA with ${cluster.pki.dir}`,
-    answered: `wanted: ${wanted}`,
+    answered: `wanted: ${expected}`,
     next: [
       'copy the pki/ directory from the machine that set the cluster up (it holds the CA key: keep it safe)',
       ...(alternative === undefined ? [] : [alternative]),

@@ -10,28 +10,28 @@ import { isStopped, neededBytes, quotaNow } from '../observe/stored-database.ts'
  * Members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops the writes of the whole
  * cluster, and it counts as healthy, so that a rolling restart would give the quota to all members.
  */
-export function quotaProblems(cluster: Cluster, seen: ObservedState): Problem[] {
-  const sizes = reachedHosts(seen).flatMap(([, { etcd }]) => etcd?.status?.dbSizeBytes ?? [])
-  const quotas = reachedHosts(seen).flatMap(([, on]) => quotaNow(cluster, on) ?? [])
+export function quotaProblems(cluster: Cluster, observed: ObservedState): Problem[] {
+  const sizes = reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.dbSizeBytes ?? [])
+  const quotas = reachedHosts(observed).flatMap(([, on]) => quotaNow(cluster, on) ?? [])
   const found = cluster.nodes.flatMap((node) => {
-    const on = reached(seen, node.name)
-    const wanted = desiredQuota(node)
-    if (on === undefined || wanted === undefined) return []
+    const on = reached(observed, node.name)
+    const desired = desiredQuota(node)
+    if (on === undefined || desired === undefined) return []
     // A member that does not run has about the same data as the others, and a new member gets theirs.
     const size = on.etcd?.status?.dbSizeBytes ?? Math.max(0, ...sizes)
-    const verdict = size >= wanted ? 'too small' : size >= nearlyFull * wanted ? 'nearly full' : 'enough'
+    const verdict = size >= desired ? 'too small' : size >= nearlyFull * desired ? 'nearly full' : 'enough'
     if (verdict === 'enough') return []
     // If the present quota is no larger, this run makes nothing worse, and repairs, such as a new member, must stay possible.
-    const isNew = verdict === 'too small' && wanted < (quotaNow(cluster, on) ?? Math.min(...quotas))
-    return [{ name: node.name, verdict, isNew, size, wanted, isSet: isQuotaSet(node) }]
+    const isNew = verdict === 'too small' && desired < (quotaNow(cluster, on) ?? Math.min(...quotas))
+    return [{ name: node.name, verdict, isNew, size, desired, isSet: isQuotaSet(node) }]
   })
-  const alike = Map.groupBy(found, ({ verdict, isNew, wanted }) => JSON.stringify([verdict, isNew, wanted]))
+  const alike = Map.groupBy(found, ({ verdict, isNew, desired }) => JSON.stringify([verdict, isNew, desired]))
   return [...alike.values()].flatMap((same) => {
     const [first] = same
     if (first === undefined) return []
-    const { verdict, isNew, wanted, isSet } = first
+    const { verdict, isNew, desired, isSet } = first
     const hosts = same.map(({ name }) => name).join(', ')
-    const quota = quotaText(wanted, isSet)
+    const quota = quotaText(desired, isSet)
     const next = waysToFreeSpace
     // The message omits the size, which grows during a run: each new text would be another warning.
     if (verdict === 'nearly full')
@@ -44,10 +44,10 @@ export function quotaProblems(cluster: Cluster, seen: ObservedState): Problem[] 
 }
 
 /** Stopped members that have missed a larger quota. They would stop the writes of the whole cluster if they started with their files. */
-export function writtenQuotaProblems(cluster: Cluster, seen: ObservedState): Problem[] {
-  const needed = neededBytes(seen)
-  if (needed === undefined || activeAlarms(seen).length > 0) return []
-  return reachedHosts(seen).flatMap(([host, on]) => {
+export function writtenQuotaProblems(cluster: Cluster, observed: ObservedState): Problem[] {
+  const needed = neededBytes(observed)
+  if (needed === undefined || activeAlarms(observed).length > 0) return []
+  return reachedHosts(observed).flatMap(([host, on]) => {
     const quota = quotaNow(cluster, on) ?? Infinity
     if (!isStopped(on) || needed < quota) return []
     return refusalOn(host, {

@@ -12,14 +12,14 @@ import { v2Warnings } from '../observe/v2-keys.ts'
  * Facts about hosts and running members that `plan` and `status` report although `up` would change nothing. `after`: the predicted state
  * after the planned changes.
  */
-export function memberRemarks(cluster: Cluster, seen: ObservedState, after = seen): Problem[] {
+export function memberRemarks(cluster: Cluster, observed: ObservedState, after = observed): Problem[] {
   const hosts = reachedHosts(after)
-  const newer = newerFiles(cluster, seen)
+  const newer = newerFiles(cluster, observed)
   const proxied = hosts.filter(([, on]) => dialsThroughProxy(cluster, on)).map(([host]) => host)
   const previous = hosts.filter(([host, on]) => runsPreviousUnit(cluster, on) && !proxied.includes(host))
   const fragmented = hosts.filter(([, on]) => hasMuchFreeSpace(on))
   return [
-    ...openLocalhostProblems(cluster, seen),
+    ...openLocalhostProblems(cluster, observed),
     ...remark(
       newer.map(({ host }) => host),
       { code: 'newer-files', message: newerText(newer.map(({ writer }) => writer)) },
@@ -43,7 +43,7 @@ export function memberRemarks(cluster: Cluster, seen: ObservedState, after = see
       { message: 'more than half of the database is free space, left by deleted keys' },
       'to return it to the disk: etcd-deploy space --reclaim',
     ),
-    ...v2Warnings(seen),
+    ...v2Warnings(observed),
   ]
 }
 

@@ -64,11 +64,11 @@ function problemsOf({ service }: Cluster, { name }: Node, { path, what, why, nex
 function ownVariables(cluster: HostCluster, node: Node, on: ReachedHost): Readonly<Record<string, string>> {
   const architecture = on.architecture ?? 'amd64'
   const { text } = memberEnv(cluster, node, { state: 'existing', token: '', architecture, unit: '', trust: [] })
-  const wanted = envValues(text)
+  const desired = envValues(text)
   const file = on.files.get(layoutOf(cluster).env)?.text
-  if (file === undefined) return wanted
+  if (file === undefined) return desired
   const written = envValues(file)
-  return Object.fromEntries(Object.entries(wanted).filter(([name]) => name in written))
+  return Object.fromEntries(Object.entries(desired).filter(([name]) => name in written))
 }
 
 function judgeVariable({ name, value, path, wins }: GivenVariable, own: Readonly<Record<string, string>>): Finding[] {
@@ -196,8 +196,8 @@ function droppedFindings(lines: readonly AddedLine[], env: string): Finding[] {
 }
 
 function accountFindings(lines: readonly AddedLine[], { service, paths }: HostCluster): Finding[] {
-  const wanted = { User: service.user, Group: service.group }
-  return Object.entries(wanted).flatMap(([key, account]) => {
+  const desired = { User: service.user, Group: service.group }
+  return Object.entries(desired).flatMap(([key, account]) => {
     const line = lines.findLast((each) => each.key === key)
     if (line === undefined || line.value === account) return []
     return [finding(line, `${paths.data} belongs to ${service.user}:${service.group}, so etcd must run as ${account}`)]

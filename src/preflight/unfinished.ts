@@ -11,11 +11,11 @@ export class OperationUnfinished extends DeployError {}
 
 /** The unfinished operation that the hosts or the controller have recorded. */
 export function unfinishedOperation(
-  seen: ObservedState,
+  observed: ObservedState,
   local: OperationRecord | undefined,
 ): OperationRecord | undefined {
-  const onHosts = reachedHosts(seen).find(([, on]) => on.operation !== undefined)?.[1].operation
-  return hasEndedElsewhere(seen, local) ? undefined : (local ?? onHosts)
+  const onHosts = reachedHosts(observed).find(([, on]) => on.operation !== undefined)?.[1].operation
+  return hasEndedElsewhere(observed, local) ? undefined : (local ?? onHosts)
 }
 
 /** Whether another controller has finished the operation. Resuming it here would restore an outdated state. */
@@ -27,10 +27,13 @@ export function hasEndedElsewhere({ hosts }: ObservedState, local: OperationReco
 }
 
 /** The same, but reads the controller's record first. */
-export async function recordedOperation(state: StoredState, seen: ObservedState): Promise<OperationRecord | undefined> {
+export async function recordedOperation(
+  state: StoredState,
+  observed: ObservedState,
+): Promise<OperationRecord | undefined> {
   const local = await state.record.read()
-  if (hasEndedElsewhere(seen, local)) await state.record.remove()
-  return unfinishedOperation(seen, local)
+  if (hasEndedElsewhere(observed, local)) await state.record.remove()
+  return unfinishedOperation(observed, local)
 }
 
 /**
@@ -40,7 +43,7 @@ export async function recordedOperation(state: StoredState, seen: ObservedState)
 export function checkUnfinished(
   unfinished: OperationRecord | undefined,
   own: string | readonly string[] | undefined,
-  seen?: ObservedState,
+  observed?: ObservedState,
 ): Problem[] {
   if (unfinished === undefined || [own].flat().includes(unfinished.name)) return []
   const since = unfinished.since === '' ? '' : ` at ${unfinished.since.replace(/\.\d+Z$/, 'Z')}`
@@ -51,7 +54,7 @@ export function checkUnfinished(
     message: `the operation ${unfinished.name} is unfinished`,
     tried: 'look for operation records beside the inventory and on the hosts',
     answered: `started${since}${by}`,
-    next: unfinished.finish === '' ? 'its record is unreadable' : waysOut(unfinished, awayIn(seen)),
+    next: unfinished.finish === '' ? 'its record is unreadable' : waysOut(unfinished, awayIn(observed)),
   })
   return [{ error }]
 }
@@ -72,8 +75,8 @@ export function waysOut({ name, finish, args: { node } }: OperationRecord, away:
   ]
 }
 
-function awayIn(seen: ObservedState | undefined): NodeName[] {
-  return [...(seen?.hosts ?? [])].flatMap(([name, on]) => (on.kind === 'unreachable' ? [name] : []))
+function awayIn(observed: ObservedState | undefined): NodeName[] {
+  return [...(observed?.hosts ?? [])].flatMap(([name, on]) => (on.kind === 'unreachable' ? [name] : []))
 }
 
 /** The command that cancels an unfinished operation. Returns undefined if there is none, or if the operation is already being cancelled. */

@@ -9,13 +9,13 @@ import { reached, type ObservedState } from '../observe/state.ts'
 export type UnlistedMember = MemberEntry
 
 /** Members of etcd's list that the inventory does not have; none if no member answers with the list. */
-export function unlistedMembers(cluster: Cluster, seen: ObservedState): UnlistedMember[] {
-  return (matchedMembers(cluster, seen) ?? []).filter(({ kind }) => kind === 'unknown').map(({ member }) => member)
+export function unlistedMembers(cluster: Cluster, observed: ObservedState): UnlistedMember[] {
+  return (matchedMembers(cluster, observed) ?? []).filter(({ kind }) => kind === 'unknown').map(({ member }) => member)
 }
 
 /** What happens to these members after `down` has removed all others. */
-export function fateAlone(seen: ObservedState, members: readonly UnlistedMember[]): string {
-  const voters = memberList(seen)?.filter(({ isLearner }) => !isLearner).length ?? 0
+export function fateAlone(observed: ObservedState, members: readonly UnlistedMember[]): string {
+  const voters = memberList(observed)?.filter(({ isLearner }) => !isLearner).length ?? 0
   const staying = members.filter(({ isLearner }) => !isLearner).length
   return staying < quorumOf(voters)
     ? 'would keep running without quorum'
@@ -32,13 +32,13 @@ export function memberText({ id, name, peerUrls }: MemberEntry): string {
  * How to correct the inventory if only etcd has a member. A member with the name of a node cannot be added to `nodes`, because one of the
  * two has replaced the other.
  */
-export function unlistedAdvice(cluster: Cluster, seen: ObservedState, member: MemberEntry): string[] {
-  const called = nameOf(cluster, seen, member)
+export function unlistedAdvice(cluster: Cluster, observed: ObservedState, member: MemberEntry): string[] {
+  const called = nameOf(cluster, observed, member)
   const { name } = member
   if (name === '' || called === name) return [addToNodes(cluster, member)]
   const text = memberText(member)
   const removal = `if ${text} is dead: etcd-deploy member remove ${called}`
-  const isDown = cluster.nodes.some((node) => node.name === name) && !isHealthy(reached(seen, name))
+  const isDown = cluster.nodes.some((node) => node.name === name) && !isHealthy(reached(observed, name))
   return isDown
     ? [
         `if ${text} has replaced the ${name} of the inventory: correct the address of ${name} in ${cluster.file}`,

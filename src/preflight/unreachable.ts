@@ -9,10 +9,10 @@ import type { ObservedState } from '../observe/state.ts'
  */
 export function unreachableProblems(
   { name, ssh }: Node,
-  seen: ObservedState,
+  observed: ObservedState,
   { forming, also = [] }: { forming: boolean; also?: readonly string[] },
 ): Problem[] {
-  const found = seen.hosts.get(name)
+  const found = observed.hosts.get(name)
   if (found?.kind === 'reached') return []
   const atLeast = forming ? exitCode.refused : exitCode.failed
   const error = found?.error

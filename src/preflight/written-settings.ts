@@ -11,9 +11,9 @@ import { writtenQuotaProblems } from './quota.ts'
  * `restart` and `start` write no files, so etcd would read changes that were made by hand. `up` needs no such check: it writes the files
  * again before it restarts a member.
  */
-export function writtenProblems(cluster: Cluster, seen: ObservedState): Problem[] {
+export function writtenProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const at = layoutOf(cluster)
-  const edited = reachedHosts(seen).flatMap(([host, on]) =>
+  const edited = reachedHosts(observed).flatMap(([host, on]) =>
     [...dangers(at.env, on), ...dangers(at.unit, on), ...otherIdentity(at.env, on)].flatMap(({ path, what, why }) =>
       refusalOn(host, {
         message: `${path} sets ${what}: ${why}`,
@@ -22,7 +22,7 @@ export function writtenProblems(cluster: Cluster, seen: ObservedState): Problem[
       }),
     ),
   )
-  return [...edited, ...writtenQuotaProblems(cluster, seen)]
+  return [...edited, ...writtenQuotaProblems(cluster, observed)]
 }
 
 interface Danger {

@@ -27,17 +27,17 @@ export function askBeforeDowntime(
     return options.allowDowntime === true && refusal?.allowedBy !== undefined ? undefined : refusal
   }
   let isFirst = true
-  provider.prepare = async (seen, preparation) => {
-    const want = await prepare(seen, preparation)
-    if (want === undefined || preparation.purpose !== 'apply' || !isFirst) return want
+  provider.prepare = async (observed, preparation) => {
+    const desired = await prepare(observed, preparation)
+    if (desired === undefined || preparation.purpose !== 'apply' || !isFirst) return desired
     isFirst = false
-    const { length } = want.cluster.nodes
-    if (length > quorumOf(length) || !areAllHealthy(want.cluster, seen)) return want
-    const { error, allowedBy } = firstRefusal(provider, stages, on, { want, seen }) ?? {}
-    if (error === undefined || allowedBy === undefined) return want
+    const { length } = desired.cluster.nodes
+    if (length > quorumOf(length) || !areAllHealthy(desired.cluster, observed)) return desired
+    const { error, allowedBy } = firstRefusal(provider, stages, on, { desired, observed }) ?? {}
+    if (error === undefined || allowedBy === undefined) return desired
     if (!(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
     options.allowDowntime = true
-    return want
+    return desired
   }
 }
 
@@ -46,17 +46,17 @@ function firstRefusal(
   provider: EtcdLike,
   stages: readonly EtcdStage[],
   on: Session['on'],
-  { want, seen }: { want: DesiredState; seen: ObservedState },
+  { desired, observed }: { desired: DesiredState; observed: ObservedState },
 ): Problem | undefined {
-  let predicted = seen
-  for (const stage of stages.slice(stageAt(stages, want, seen))) {
+  let predicted = observed
+  for (const stage of stages.slice(stageAt(stages, desired, observed))) {
     if (stage.target !== undefined) return undefined
     for (let waves = 0; waves < maxWaves; waves++) {
-      const wanted = stage.want?.(want, predicted) ?? want
-      const wave = nextWave(narrow(stage.steps, on), wanted, predicted)
+      const atStage = stage.desired?.(desired, predicted) ?? desired
+      const wave = nextWave(narrow(stage.steps, on), atStage, predicted)
       if (wave.length === 0) break
       const down = wave.find(({ takesDown }) => takesDown !== undefined)
-      if (down !== undefined) return provider.guard(down, wanted, predicted)
+      if (down !== undefined) return provider.guard(down, atStage, predicted)
       predicted = wave.reduce((state, change) => change.predict(state), predicted)
     }
     if (stage.pause !== undefined) return undefined

@@ -11,9 +11,9 @@ type Asking = Pick<Session, 'cluster' | 'ask' | 'emit' | 'on'>
 /** Before the first change, asks whether this etcd-deploy may replace files that a newer one has written. */
 export function askBeforeOlderFiles(provider: Pick<EtcdProvider, 'prepare'>, stages: Stages, session: Asking): void {
   const { prepare } = provider
-  provider.prepare = async (seen, preparation) => {
-    if (preparation.purpose !== 'plan') await confirmOlderFiles(stages, session, seen)
-    return prepare(seen, preparation)
+  provider.prepare = async (observed, preparation) => {
+    if (preparation.purpose !== 'plan') await confirmOlderFiles(stages, session, observed)
+    return prepare(observed, preparation)
   }
 }
 
@@ -21,10 +21,10 @@ export function askBeforeOlderFiles(provider: Pick<EtcdProvider, 'prepare'>, sta
 export async function confirmOlderFiles(
   stages: Stages,
   { cluster, ask, emit, on }: Asking,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<void> {
   if (agreed.has(ask) || !stages.some(({ steps }) => steps.some(({ name }) => writesUnits.has(name)))) return
-  const newer = newerFiles(cluster, seen).filter(({ host }) => on?.has(host) ?? true)
+  const newer = newerFiles(cluster, observed).filter(({ host }) => on?.has(host) ?? true)
   if (newer.length === 0) return
   const hosts = newer.map(({ host }) => host).join(', ')
   const message = newerText(newer.map(({ writer }) => writer))

@@ -34,11 +34,11 @@ export interface ClusterChange {
   /** Corrects what the probes have read of a host. */
   correct?(cluster: Cluster, name: NodeName, on: ObservedHost): ObservedHost
   /** Further reasons to refuse, with the cluster of the inventory and all hosts. Runs again before every change. */
-  check?(run: Pick<ProviderOptions, 'cluster' | 'may'>, seen: ObservedState): Problem[]
+  check?(run: Pick<ProviderOptions, 'cluster' | 'may'>, observed: ObservedState): Problem[]
   /** Whether all members that do not serve restart at the same time, because none can start alone. */
   restartsTogether?(target: StageTarget | undefined): boolean
   /** Replaces the usual way to get the binaries. */
-  getBinaries?(run: ProviderOptions, seen: ObservedState): Promise<BroughtBinaries | 'not-at-hand'>
+  getBinaries?(run: ProviderOptions, observed: ObservedState): Promise<BroughtBinaries | 'not-at-hand'>
 
   /** Renews certificates before they are due. */
   renewal?: Renewal

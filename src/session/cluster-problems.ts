@@ -32,16 +32,16 @@ export function clusterProblems(
   all: ObservedState,
 ): Problem[] {
   const { recorded, operation, joins, may, on } = change
-  const seen = withoutRemoved(cluster, change, all)
+  const observed = withoutRemoved(cluster, change, all)
   // `recover` has ended the operation that a returned host may still have recorded.
-  const returned = returnedNodes(cluster, seen, store)
-  const hosts = new Map([...seen.hosts].filter(([host]) => !returned.some(({ name }) => name === host)))
+  const returned = returnedNodes(cluster, observed, store)
+  const hosts = new Map([...observed.hosts].filter(([host]) => !returned.some(({ name }) => name === host)))
   return [
-    ...checkUnfinished(unfinishedOperation({ hosts }, recorded), operation, seen),
+    ...checkUnfinished(unfinishedOperation({ hosts }, recorded), operation, observed),
     ...unreachableMayWait(
       change,
-      seen,
-      preflight(cluster, change.restores === undefined ? seen : withEnoughSpace(cluster, seen), {
+      observed,
+      preflight(cluster, change.restores === undefined ? observed : withEnoughSpace(cluster, observed), {
         isFormed,
         on,
         command: narrowable(change),
@@ -49,19 +49,19 @@ export function clusterProblems(
       }),
     ),
     ...(change.check?.(change, all) ?? []),
-    ...(may === 'form' ? leftProblems(cluster, left, seen) : []),
-    ...(may === 'form' ? endedProblems(cluster, store, seen) : []),
-    ...(may === 'form' ? leftOutMembers(cluster, store, seen) : []),
-    ...(may === 'restart' && isFormed ? missingUnits(cluster, seen, on) : []),
+    ...(may === 'form' ? leftProblems(cluster, left, observed) : []),
+    ...(may === 'form' ? endedProblems(cluster, store, observed) : []),
+    ...(may === 'form' ? leftOutMembers(cluster, store, observed) : []),
+    ...(may === 'restart' && isFormed ? missingUnits(cluster, observed, on) : []),
     // `restart` and `start` leave the members' settings as they are.
-    ...(may === 'restart' ? writtenProblems(cluster, seen) : quotaProblems(cluster, seen)).filter((problem) =>
+    ...(may === 'restart' ? writtenProblems(cluster, observed) : quotaProblems(cluster, observed)).filter((problem) =>
       concerns(problem, on),
     ),
     // A member that joins gets new data.
-    ...checkCopiedData(cluster, seen).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
-    ...(isFormed ? startProblems(cluster, change, seen) : []),
-    ...(may === 'form' && !isFormed ? archivedData(cluster, change, seen) : []),
-    ...(may === 'form' || isNarrowedUp(change) ? releaseProblems(cluster.version, seen) : []),
+    ...checkCopiedData(cluster, observed).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
+    ...(isFormed ? startProblems(cluster, change, observed) : []),
+    ...(may === 'form' && !isFormed ? archivedData(cluster, change, observed) : []),
+    ...(may === 'form' || isNarrowedUp(change) ? releaseProblems(cluster.version, observed) : []),
   ]
 }
 
@@ -71,20 +71,20 @@ export function isNarrowedUp({ may, on, renewal }: ProviderOptions): boolean {
 }
 
 /** Without the host of the removed member, as its state must not affect the others. */
-export function withoutRemoved(cluster: Cluster, { leaves }: ProviderOptions, seen: ObservedState): ObservedState {
-  if (leaves === undefined) return seen
+export function withoutRemoved(cluster: Cluster, { leaves }: ProviderOptions, observed: ObservedState): ObservedState {
+  if (leaves === undefined) return observed
   const names = cluster.nodes.map(({ name }) => name)
-  return { hosts: new Map([...seen.hosts].filter(([name]) => names.includes(name))) }
+  return { hosts: new Map([...observed.hosts].filter(([name]) => names.includes(name))) }
 }
 
 /** A restore checks the space for its data itself, as only it knows the size. */
-function withEnoughSpace({ paths }: Cluster, seen: ObservedState): ObservedState {
-  return reachedHosts(seen).reduce(
+function withEnoughSpace({ paths }: Cluster, observed: ObservedState): ObservedState {
+  return reachedHosts(observed).reduce(
     (state, [host]) =>
       withHost(state, host, ({ space }) => ({
         space: new Map([...space].map(([path, of]) => [path, path === paths.bin ? of : { ...of, freeKiB: Infinity }])),
       })),
-    seen,
+    observed,
   )
 }
 
@@ -95,9 +95,9 @@ function narrowable({ may, on, operation, restores }: ProviderOptions): 'up' | '
 }
 
 /** `down` keeps the data, but a new cluster does not use it. */
-function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions, seen: ObservedState): Problem[] {
+function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions, observed: ObservedState): Problem[] {
   if (restores !== undefined || recorded !== undefined) return []
-  return setAsideAt(cluster, seen).map(({ hosts, folders }) =>
+  return setAsideAt(cluster, observed).map(({ hosts, folders }) =>
     warningOn(hosts.join(', '), {
       message: `the data of an earlier cluster is in ${folders.join(' and ')}; the new cluster starts without it`,
       next: 'to use this data instead, copy its snap/db, then: etcd-deploy snapshot restore --replace db --skip-hash-check',
@@ -106,22 +106,22 @@ function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions,
 }
 
 /** Members started with `up --on` cannot serve if too few of the others run. */
-function startProblems(cluster: Cluster, change: ProviderOptions, seen: ObservedState): Problem[] {
+function startProblems(cluster: Cluster, change: ProviderOptions, observed: ObservedState): Problem[] {
   const { on } = change
   if (on === undefined || !isNarrowedUp(change)) return []
-  const starts = reachedHosts(seen).some(([name, { process }]) => on.has(name) && process === undefined)
-  return starts ? checkStartQuorum(cluster, seen, on) : []
+  const starts = reachedHosts(observed).some(([name, { process }]) => on.has(name) && process === undefined)
+  return starts ? checkStartQuorum(cluster, observed, on) : []
 }
 
 function unreachableMayWait(
   { withoutUnreachable }: ProviderOptions,
-  seen: ObservedState,
+  observed: ObservedState,
   problems: Problem[],
 ): Problem[] {
-  if (withoutUnreachable !== true || reachedHosts(seen).length === 0) return problems
+  if (withoutUnreachable !== true || reachedHosts(observed).length === 0) return problems
   return problems.map((problem) => {
     const { host } = problem.error
-    const absent = host !== undefined && seen.hosts.get(host)?.kind === 'unreachable'
+    const absent = host !== undefined && observed.hosts.get(host)?.kind === 'unreachable'
     return absent ? { ...problem, warning: true as const } : problem
   })
 }

@@ -31,12 +31,13 @@ export async function confirmQuorumImpact(
   { cluster, ask }: Pick<Session, 'cluster' | 'ask'>,
   options: ChangeOptions,
   { names, why }: { names: readonly NodeName[]; why: string },
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<void> {
   for (const name of names) {
-    if (!isHealthy(reached(seen, name))) continue
+    if (!isHealthy(reached(observed, name))) continue
     const restart = { host: name, what: 'restart the member', why, takesDown: name }
-    const refusal = options.allowDowntime === true ? guardWhileCorrupt(restart, seen) : guard(cluster, restart, seen)
+    const refusal =
+      options.allowDowntime === true ? guardWhileCorrupt(restart, observed) : guard(cluster, restart, observed)
     if (refusal === undefined) continue
     const { error, allowedBy } = refusal
     if (allowedBy === undefined || !(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
@@ -49,8 +50,8 @@ export async function confirmRestarts(
   session: Pick<Session, 'cluster' | 'ask'>,
   options: ChangeOptions,
   why: string,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<void> {
   const names = session.cluster.nodes.map(({ name }) => name)
-  if (areAllHealthy(session.cluster, seen)) await confirmQuorumImpact(session, options, { names, why }, seen)
+  if (areAllHealthy(session.cluster, observed)) await confirmQuorumImpact(session, options, { names, why }, observed)
 }

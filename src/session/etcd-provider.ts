@@ -82,8 +82,8 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return node === undefined ? [] : probes.map((of) => of(clusterOn(this.#cluster, node)))
   }
 
-  see = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
-    const seen = {
+  observedFrom = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
+    const observed = {
       hosts: new Map(
         [...readings].map(([name, reading]) => {
           const on = asFound(this.#cluster, name, readHost(this.#cluster, reading, this.#moreProbes(name)))
@@ -91,11 +91,11 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
         }),
       ),
     }
-    this.#before = seen
-    this.#hasObservedCluster ||= reachedHosts(seen).some(
+    this.#before = observed
+    this.#hasObservedCluster ||= reachedHosts(observed).some(
       ([, on]) => on.formed !== undefined || on.process !== undefined,
     )
-    return seen
+    return observed
   }
 
   check = (all: ObservedState): Problem[] => {
@@ -105,11 +105,11 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   }
 
   checkDesired = (_: DesiredState, all: ObservedState): Problem[] => {
-    const seen = withoutRemoved(this.#cluster, this.#options, all)
+    const observed = withoutRemoved(this.#cluster, this.#options, all)
     return [
       // An expired CA is no obstacle to its replacement.
       ...(this.#options.caChange === undefined ? expiredCaProblems(this.#cluster, this.#ready, new Date()) : []),
-      ...validityProblems(this.#cluster, seen, this.#ready, this.#restarted()),
+      ...validityProblems(this.#cluster, observed, this.#ready, this.#restarted()),
     ]
   }
 
@@ -119,30 +119,30 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return may === 'restart' ? (on ?? new Set(this.#cluster.nodes.map(({ name }) => name))) : undefined
   }
 
-  guard = (change: EtcdChange, _: DesiredState, seen: ObservedState): Problem | undefined =>
-    guard(this.#cluster, change, seen)
+  guard = (change: EtcdChange, _: DesiredState, observed: ObservedState): Problem | undefined =>
+    guard(this.#cluster, change, observed)
 
   prepare = async (
     all: ObservedState,
     { purpose, target }: Preparation<StageTarget>,
   ): Promise<DesiredState | undefined> => {
     const { on, joins, restores, leaves, caChange, emit } = this.#options
-    const seen = withoutRemoved(this.#cluster, this.#options, all)
+    const observed = withoutRemoved(this.#cluster, this.#options, all)
     const cluster = this.#options.clusterAt?.(this.#cluster, target) ?? this.#cluster
     const store = await this.#pki.open()
-    const formation = await fittingFormation(this.#options, { cluster, store, freshToken: this.#freshToken }, seen)
+    const formation = await fittingFormation(this.#options, { cluster, store, freshToken: this.#freshToken }, observed)
     if (store !== undefined && purpose === 'apply') await caChange?.moveTo(store, target, emit)
-    const due = store === undefined ? [] : this.#pki.due(store, seen, cluster)
-    const unremembered = this.#pki.unremembered(store, seen, formation)
+    const due = store === undefined ? [] : this.#pki.due(store, observed, cluster)
+    const unremembered = this.#pki.unremembered(store, observed, formation)
     const listIsDue = store !== undefined && this.#pki.listIsDue(store)
-    if (purpose === 'glance' && (store === undefined || due.length > 0 || listIsDue || unremembered !== undefined))
+    if (purpose === 'compare' && (store === undefined || due.length > 0 || listIsDue || unremembered !== undefined))
       return undefined
     const mayWrite = purpose === 'apply' && this.#options.may !== 'restart'
     // Gets the binaries first, so that no CA is created if they are missing.
-    const binaries = this.#usesBinaries() ? await this.#getBinaries(seen, mayWrite) : undefined
-    const ready = mayWrite ? await this.#pki.write(store, seen, formation, cluster) : store
+    const binaries = this.#usesBinaries() ? await this.#getBinaries(observed, mayWrite) : undefined
+    const ready = mayWrite ? await this.#pki.write(store, observed, formation, cluster) : store
     this.#ready = ready
-    if (binaries === 'not-at-hand' && purpose === 'glance') return undefined
+    if (binaries === 'not-at-hand' && purpose === 'compare') return undefined
     const restartTogether = this.#options.restartsTogether?.(target) ?? false
     return {
       cluster,
@@ -156,7 +156,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       ...(restartTogether && { together: true as const }),
       members: desiredMembers({
         cluster,
-        seen,
+        observed,
         formation,
         store: ready,
         due: mayWrite ? [] : due,
@@ -167,14 +167,14 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   }
 
   /** Returns the clients to which `apply` would issue a certificate in an existing `pki/`. */
-  dueClients(seen: ObservedState): string[] {
-    const due = this.#store === undefined ? [] : this.#pki.due(this.#store, seen)
+  dueClients(observed: ObservedState): string[] {
+    const due = this.#store === undefined ? [] : this.#pki.due(this.#store, observed)
     return due.flatMap(({ kind, name }) => (kind === 'client' ? [name] : []))
   }
 
   /** Describes what `apply` would change in `pki/`. */
-  async toBeMade(seen: ObservedState): Promise<string[]> {
-    return this.#pki.toBeMade(await this.#pki.open(), seen)
+  async toBeMade(observed: ObservedState): Promise<string[]> {
+    return this.#pki.toBeMade(await this.#pki.open(), observed)
   }
 
   #usesBinaries(): boolean {
@@ -188,10 +188,10 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return readSecrets({ cluster: this.#cluster, reveal }, uses?.secretsOf)
   }
 
-  async #getBinaries(seen: ObservedState, download: boolean): Promise<BroughtBinaries | 'not-at-hand'> {
+  async #getBinaries(observed: ObservedState, download: boolean): Promise<BroughtBinaries | 'not-at-hand'> {
     if (this.#binaries !== undefined) return this.#binaries
-    const architectures = new Set(reachedHosts(seen).flatMap(([, on]) => on.architecture ?? []))
-    const binaries = await (this.#options.getBinaries?.(this.#options, seen) ??
+    const architectures = new Set(reachedHosts(observed).flatMap(([, on]) => on.architecture ?? []))
+    const binaries = await (this.#options.getBinaries?.(this.#options, observed) ??
       bringBinaries({ ...this.#options, architectures, download }))
     if (binaries !== 'not-at-hand') this.#binaries = Promise.resolve(binaries)
     return binaries

@@ -21,17 +21,17 @@ import { isNarrowedUp } from './cluster-problems.ts'
 export async function fittingFormation(
   change: ProviderOptions,
   { cluster, store, freshToken }: { cluster: Cluster; store: PkiStore | undefined; freshToken: string },
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<Formation> {
   const { joins, leaves, mixesReleases, on, may } = change
-  const foreign = [...checkPkiMatch(cluster, seen, store), ...checkEndedMembers(seen, store)]
-  const others = foreign.length > 0 ? foreign : await checkCrlMatch(cluster, seen, store)
+  const foreign = [...checkPkiMatch(cluster, observed, store), ...checkEndedMembers(observed, store)]
+  const others = foreign.length > 0 ? foreign : await checkCrlMatch(cluster, observed, store)
   if (others.length > 0) throw doNotFit('hosts', others)
-  const decided = decideFormation(cluster, seen, store?.formed, freshToken, joins, on)
+  const decided = decideFormation(cluster, observed, store?.formed, freshToken, joins, on)
   if ('refused' in decided) throw doNotFit('hosts', decided.refused)
   const { formation } = decided
   const check = formation.kind === 'formed' ? membershipProblems : versionProblems
-  const misfits = ofTargets(check(cluster, seen, { joins, leaves, mixesReleases }), cluster, change, seen)
+  const misfits = ofTargets(check(cluster, observed, { joins, leaves, mixesReleases }), cluster, change, observed)
   if (misfits.length > 0) throw doNotFit('members', misfits)
   if (formation.kind === 'bootstrap' && may !== 'form') throw notFormed(isNarrowedUp(change))
   return formation
@@ -45,11 +45,11 @@ function ofTargets(
   problems: Problem[],
   cluster: Cluster,
   { on, mixesReleases }: ProviderOptions,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Problem[] {
   if (on === undefined) return problems
-  const found = [targetProblems(cluster, seen, on), problems.filter((problem) => concerns(problem, on))]
-  return found.find((each) => each.length > 0) ?? versionProblems(cluster, seen, { mixesReleases })
+  const found = [targetProblems(cluster, observed, on), problems.filter((problem) => concerns(problem, on))]
+  return found.find((each) => each.length > 0) ?? versionProblems(cluster, observed, { mixesReleases })
 }
 
 function doNotFit(who: 'hosts' | 'members', problems: readonly Problem[]): Error {

@@ -19,20 +19,20 @@ export function hostsProvider(cluster: Cluster, recorded: OperationRecord | unde
       cluster.nodes
         .filter(({ name }) => name === host)
         .flatMap((node) => [hostProbe(cluster, node), etcdProbe(cluster, node)]),
-    see: (readings) => ({
+    observedFrom: (readings) => ({
       hosts: new Map([...readings].map(([name, reading]) => [name, readHost(cluster, reading)])),
     }),
-    check: (seen) => [...otherOperation(recorded, seen), ...unreachableHosts(cluster, seen)],
+    check: (observed) => [...otherOperation(recorded, observed), ...unreachableHosts(cluster, observed)],
     checkDesired: () => [],
-    guard: (change, _, seen) => guard(cluster, change, seen),
+    guard: (change, _, observed) => guard(cluster, change, observed),
     prepare: () => Promise.resolve({ cluster, formation: { kind: 'bootstrap', token: '' }, members: new Map() }),
   }
 }
 
-export function otherOperation(recorded: OperationRecord | undefined, seen: ObservedState): Problem[] {
-  return checkUnfinished(unfinishedOperation(seen, recorded), undefined, seen)
+export function otherOperation(recorded: OperationRecord | undefined, observed: ObservedState): Problem[] {
+  return checkUnfinished(unfinishedOperation(observed, recorded), undefined, observed)
 }
 
-export function unreachableHosts(cluster: Cluster, seen: ObservedState): Problem[] {
-  return cluster.nodes.flatMap((node) => unreachableProblems(node, seen, { forming: false }))
+export function unreachableHosts(cluster: Cluster, observed: ObservedState): Problem[] {
+  return cluster.nodes.flatMap((node) => unreachableProblems(node, observed, { forming: false }))
 }

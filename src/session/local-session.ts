@@ -17,7 +17,7 @@ export interface LocalSession {
   ask: AskPerson
   reveal: RevealSecret
   /** Prints a line on stderr, as stdout is for the result. */
-  tell(line: string): void
+  printNote(line: string): void
   /** The contents of `pki/`, if the cluster has it already. */
   store: PkiStore | undefined
   colors: Colors
@@ -32,11 +32,11 @@ export function withLocalSession(
     const { signal } = new AbortController()
     const ask = createAsk({ given: givenFlags(options), signal, aside: (question) => question() })
     const reveal = secretReader(ask)
-    const tell = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
+    const printNote = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
     const { cluster, state } = await loadCluster(options.inventory, reveal, { connects: false })
-    for (const warning of cluster.warnings) tell(`${colors.yellow('!')} ${warning}`)
+    for (const warning of cluster.warnings) printNote(`${colors.yellow('!')} ${warning}`)
     const store = await state.openPkiToSign()
-    return work({ cluster, state, ask, reveal, tell, store, colors })
+    return work({ cluster, state, ask, reveal, printNote, store, colors })
   })
 }
 

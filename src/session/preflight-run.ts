@@ -8,14 +8,14 @@ import { contextOf, type Session } from './session.ts'
 
 /**
  * Makes the checks of a run before the command writes anything, such as a snapshot or an edit of the inventory. Reads the hosts itself if
- * `seen` is missing. `checkController` checks the binaries and secrets.
+ * `observed` is missing. `checkController` checks the binaries and secrets.
  */
 export async function refuseEarly(
   session: Session,
-  seen: ObservedState | undefined,
+  observed: ObservedState | undefined,
   change: ProviderWishes,
 ): Promise<void> {
-  const { probes } = await checkedProvider(session, seen, change)
+  const { probes } = await checkedProvider(session, observed, change)
   // Takes all locks once, to find another run or an unreadable host before the inventory is edited.
   const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes, emit: () => {} })
   await locks.release()
@@ -24,15 +24,15 @@ export async function refuseEarly(
 /** The same without the locks, for a command that has found nothing to change. */
 export async function refuseMismatch(
   session: Session,
-  seen: ObservedState | undefined,
+  observed: ObservedState | undefined,
   change: ProviderWishes = {},
 ): Promise<void> {
-  await checkedProvider(session, seen, change)
+  await checkedProvider(session, observed, change)
 }
 
 async function checkedProvider(
   session: Session,
-  seen: ObservedState | undefined,
+  observed: ObservedState | undefined,
   change: ProviderWishes,
 ): Promise<EtcdProvider> {
   const provider = await openProvider(
@@ -41,8 +41,8 @@ async function checkedProvider(
   )
   const { probes } = provider
   const context = { ...contextOf(session), probes }
-  const found = seen ?? provider.see(await observe(context, [...session.connections.keys()]))
+  const found = observed ?? provider.observedFrom(await observe(context, [...session.connections.keys()]))
   refuse(session, provider.check(found))
-  await provider.prepare(found, { purpose: 'glance' })
+  await provider.prepare(found, { purpose: 'compare' })
   return provider
 }

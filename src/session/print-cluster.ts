@@ -13,7 +13,7 @@ export function reportEndpoints(emit: Emit, cluster: Cluster): void {
 }
 
 /** Warns about alarms: with one, the cluster may reject writes although its members are healthy. */
-export function warnOfAlarms({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, seen: ObservedState): void {
-  for (const { kind, member, message, next } of clusterAlarms(activeAlarms(seen), cluster, memberList(seen)))
+export function warnOfAlarms({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, observed: ObservedState): void {
+  for (const { kind, member, message, next } of clusterAlarms(activeAlarms(observed), cluster, memberList(observed)))
     emit({ type: 'warning', ...(member === null ? {} : { host: member }), message: `alarm ${kind}: ${message}`, next })
 }

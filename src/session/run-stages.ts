@@ -39,7 +39,7 @@ export async function runStages(
     if (intent !== undefined && !session.signal.aborted) await warnOfUnfinished(session)
     throw error
   })
-  await recordMembers(session, outcome.seen)
+  await recordMembers(session, outcome.observed)
   return outcome
 }
 
@@ -54,8 +54,8 @@ export async function warnOfUnfinished({ state, connections, emit }: Session): P
  * Records the members after each change, for later commands that look for the members of an ended cluster. An error does not fail the
  * command, as the next change records them again.
  */
-async function recordMembers({ cluster, state }: Session, seen: ObservedState): Promise<void> {
+async function recordMembers({ cluster, state }: Session, observed: ObservedState): Promise<void> {
   const store = await state.openPki().catch(() => undefined)
   if (store?.formed === undefined) return
-  await store.recordMembers(membersToRecord(cluster, seen, store.formed.members)).catch(() => {})
+  await store.recordMembers(membersToRecord(cluster, observed, store.formed.members)).catch(() => {})
 }

@@ -6,8 +6,8 @@ import type { ObservedState } from '../observe/state.ts'
 import { hashesText } from '../observe/integrity/hashes-text.ts'
 
 /** Refuses a change if the data of the members differs. A member that cannot be compared causes a warning. */
-export async function checkSameData(context: ObserveContext, seen: ObservedState): Promise<Problem[]> {
-  const integrity = compareHashes(await readHashes(context, seen))
+export async function checkSameData(context: ObserveContext, observed: ObservedState): Promise<Problem[]> {
+  const integrity = compareHashes(await readHashes(context, observed))
   if (integrity.verdict === 'equal') return []
   if (!hasDifferences(integrity)) return asWarnings(integrityProblems(integrity, integrity.message))
   return integrityProblems(integrity, `${integrity.message}; this change could make it worse`)

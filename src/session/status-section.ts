@@ -35,7 +35,7 @@ export interface StatusSection<Json = object, Found = unknown> {
 /** What `status` itself has read. */
 export interface StatusFacts {
   cluster: Cluster
-  seen: ObservedState
+  observed: ObservedState
   wire: ReadonlyMap<NodeName, ObservedWire>
   /** Members that connect to their peers from an address that their certificate does not name. */
   rejected?: readonly RejectedSource[]

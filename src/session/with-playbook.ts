@@ -13,6 +13,6 @@ export function withPlaybook<P extends EtcdProvider | HostsProvider>(
   const [probes, check] = [provider.probes, provider.check.bind(provider)]
   const own = ownProbes(playbook.stages)
   provider.probes = (host: string, when?: 'before changes' | 'during changes') => [...probes(host, when), ...own]
-  provider.check = (seen) => [...check(seen), ...(playbook.check?.(cluster, seen) ?? [])]
+  provider.check = (observed) => [...check(observed), ...(playbook.check?.(cluster, observed) ?? [])]
   return provider
 }

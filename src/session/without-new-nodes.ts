@@ -8,17 +8,17 @@ import type { Session } from './session.ts'
  * Returns the session without nodes that are not members yet, so that they do not stand in the way of an operation on the members:
  * `member add` may need that operation first. Keeps the nodes of `named`, which the operation is about.
  */
-export function withoutNewNodes(session: Session, seen: ObservedState, named: readonly NodeName[] = []): Session {
+export function withoutNewNodes(session: Session, observed: ObservedState, named: readonly NodeName[] = []): Session {
   const { cluster } = session
-  const left = newNodes(cluster, seen).filter(({ name }) => !named.includes(name))
+  const left = newNodes(cluster, observed).filter(({ name }) => !named.includes(name))
   const nodes = cluster.nodes.filter((node) => !left.includes(node))
   return amongNodes(session, nodes)
 }
 
 /** Returns the session with only the members and this node, which may no longer be in the inventory. */
-export function amongMembers(session: Session, name: NodeName, seen: ObservedState): Session {
+export function amongMembers(session: Session, name: NodeName, observed: ObservedState): Session {
   const { cluster } = session
-  const nodes = cluster.nodes.filter((node) => node.name === name || mayBeMember(cluster, node, seen))
+  const nodes = cluster.nodes.filter((node) => node.name === name || mayBeMember(cluster, node, observed))
   return amongNodes(session, nodes, name)
 }
 

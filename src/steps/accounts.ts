@@ -5,8 +5,8 @@ import { changeEach } from './host-change.ts'
 /** Creates the user and group of etcd, and the group whose members can read the admin certificate. */
 export const accounts: EtcdStep = {
   name: 'accounts',
-  next: ({ cluster }, seen) =>
-    changeEach(seen, ({ accounts: existing }) => {
+  next: ({ cluster }, observed) =>
+    changeEach(observed, ({ accounts: existing }) => {
       const { user, group, adminGroup } = cluster.service
       const missing = [
         ...(existing.group ? [] : [`group ${group}`]),

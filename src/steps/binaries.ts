@@ -15,11 +15,16 @@ import { shellFile } from '../base/shell-file.ts'
 /** Installs etcd and its tools, after the host has verified them. A new member gets etcdutl only while it starts, to save time. */
 export const binaries: EtcdStep = {
   name: 'binaries',
-  next: (want, seen) =>
-    reachedHosts(seen).flatMap(([host, on]) => {
-      const wanted = want.members.get(host)?.binaries ?? []
-      const { etcdutl } = layoutOf(want.cluster)
-      return pushOf(want, host, on, startsAsNew(want, on) ? wanted.filter(({ path }) => path !== etcdutl) : wanted)
+  next: (desired, observed) =>
+    reachedHosts(observed).flatMap(([host, on]) => {
+      const desiredFiles = desired.members.get(host)?.binaries ?? []
+      const { etcdutl } = layoutOf(desired.cluster)
+      return pushOf(
+        desired,
+        host,
+        on,
+        startsAsNew(desired, on) ? desiredFiles.filter(({ path }) => path !== etcdutl) : desiredFiles,
+      )
     }),
 }
 
@@ -34,15 +39,15 @@ function startsAsNew({ formation, restores }: DesiredState, on: ReachedHost): bo
 }
 
 /** Runs `before`, lets systemd start the member, and pushes etcdutl while the member waits for its first election. */
-export function pushAsItStarts(want: DesiredState, host: NodeName, on: ReachedHost, before: string): EtcdChange[] {
-  if (!startsAsNew(want, on)) return []
-  return pushOf(want, host, on, want.members.get(host)?.binaries ?? []).map(({ what, script, ...change }) => ({
+export function pushAsItStarts(desired: DesiredState, host: NodeName, on: ReachedHost, before: string): EtcdChange[] {
+  if (!startsAsNew(desired, on)) return []
+  return pushOf(desired, host, on, desired.members.get(host)?.binaries ?? []).map(({ what, script, ...change }) => ({
     ...change,
     what: `${what} as the member starts`,
     script: {
       ...script,
       text: before + beginStart + script.text,
-      args: [`${want.cluster.service.name}.service`, ...(script.args ?? [])],
+      args: [`${desired.cluster.service.name}.service`, ...(script.args ?? [])],
     },
   }))
 }
@@ -53,19 +58,19 @@ function pushOf(
   { cluster }: DesiredState,
   host: NodeName,
   on: ReachedHost,
-  wanted: readonly DesiredFile[],
+  desiredFiles: readonly DesiredFile[],
 ): EtcdChange[] {
-  const missing = missingOf(cluster, on, wanted)
+  const missing = missingOf(cluster, on, desiredFiles)
   if (missing.length === 0) return []
   const { binarySums, wasReady } = layoutOf(cluster)
   const what = `push ${missing.map(nameOf).join(', ')} ${cluster.version}`
   return [
     hostChange(host, {
       what,
-      why: missing.map((want) => `${want.path} ${on.files.has(want.path) ? 'differs' : 'missing'}`).join(', '),
+      why: missing.map((desired) => `${desired.path} ${on.files.has(desired.path) ? 'differs' : 'missing'}`).join(', '),
       script: {
         text: installBinaries,
-        args: [binarySums, on.files.has(wasReady) ? '' : cluster.service.user, ...sumsArguments(cluster, wanted)],
+        args: [binarySums, on.files.has(wasReady) ? '' : cluster.service.user, ...sumsArguments(cluster, desiredFiles)],
         files: missing,
       },
       timeoutMs: 600_000,
@@ -73,7 +78,7 @@ function pushOf(
         /^#@ fapolicyd$/m.test(failure.stdout)
           ? deniedByFapolicyd(cluster, host, failure.stderr)
           : scriptFailure(host, what, failure),
-      after: (now) => ({ files: withFiles(now, pushed(cluster, wanted)) }),
+      after: (now) => ({ files: withFiles(now, pushed(cluster, desiredFiles)) }),
     }),
   ]
 }
@@ -90,12 +95,16 @@ function deniedByFapolicyd(cluster: Cluster, host: NodeName, stderr: string): Er
 }
 
 /** The arguments of write-sums.sh from `header` on. */
-export function sumsArguments(cluster: Cluster, wanted: readonly DesiredFile[]): string[] {
-  return [managedHeader(cluster), cluster.version, ...wanted.flatMap(({ content, path }) => [content.sha256, path])]
+export function sumsArguments(cluster: Cluster, desiredFiles: readonly DesiredFile[]): string[] {
+  return [
+    managedHeader(cluster),
+    cluster.version,
+    ...desiredFiles.flatMap(({ content, path }) => [content.sha256, path]),
+  ]
 }
 
-export function missingOf(cluster: Cluster, on: ReachedHost, wanted: readonly DesiredFile[]): DesiredFile[] {
-  return wanted.filter((want) => binarySum(cluster, on, want.path) !== want.content.sha256)
+export function missingOf(cluster: Cluster, on: ReachedHost, desiredFiles: readonly DesiredFile[]): DesiredFile[] {
+  return desiredFiles.filter((desired) => binarySum(cluster, on, desired.path) !== desired.content.sha256)
 }
 
 /** Whether the host has all programs of the inventory's release, unchanged since etcd-deploy has verified them. */
@@ -121,12 +130,14 @@ function binarySum(cluster: Cluster, on: ReachedHost, path: string): string | un
 }
 
 /** Predicts the observed state of the binaries after the push. */
-export function pushed(cluster: Cluster, wanted: readonly DesiredFile[]): [string, ObservedFile][] {
-  const lines = wanted.map((want) => `${want.content.sha256} ${onceInstalled(want).size} 0 ${want.path}\n`)
+export function pushed(cluster: Cluster, desiredFiles: readonly DesiredFile[]): [string, ObservedFile][] {
+  const lines = desiredFiles.map(
+    (desired) => `${desired.content.sha256} ${onceInstalled(desired).size} 0 ${desired.path}\n`,
+  )
   const text = `${managedHeader(cluster)}\n# etcd ${cluster.version}\n${lines.join('')}`
   const rights = { mode: 0o644, owner: 'root', group: 'root' }
   const sums = textFile(layoutOf(cluster).binarySums, text, rights)
-  return [...wanted, sums].map((want) => [want.path, onceInstalled(want)])
+  return [...desiredFiles, sums].map((desired) => [desired.path, onceInstalled(desired)])
 }
 
 const installBinaries = shellFile(import.meta.url, './install-binaries.sh')

@@ -17,28 +17,28 @@ import { memberState } from './scripts/startup-failure.ts'
 export function insteadOfStart(
   { cluster, on }: DesiredState,
   node: Node,
-  seen: ObservedState,
+  observed: ObservedState,
 ): EtcdChange[] | undefined {
-  if (!wouldRaiseAlarm(cluster, node.name, seen)) return undefined
-  if (hasQuorum(cluster, seen))
-    return [catchUp(cluster, node, seen, 'with its present file it would raise the alarm NOSPACE')]
+  if (!wouldRaiseAlarm(cluster, node.name, observed)) return undefined
+  if (hasQuorum(cluster, observed))
+    return [catchUp(cluster, node, observed, 'with its present file it would raise the alarm NOSPACE')]
   const willRun = (name: NodeName): boolean =>
-    reached(seen, name) !== undefined && on?.has(name) !== false && !wouldRaiseAlarm(cluster, name, seen)
-  const all = voters(cluster, seen)
+    reached(observed, name) !== undefined && on?.has(name) !== false && !wouldRaiseAlarm(cluster, name, observed)
+  const all = voters(cluster, observed)
   return all.filter(({ name }) => willRun(name)).length >= quorumOf(all.length) ? [] : undefined
 }
 
 export const catchUpName = 'let the stopped member catch up, and defragment it'
 
-export function catchUp(cluster: Cluster, node: Node, seen: ObservedState, why: string): EtcdChange {
+export function catchUp(cluster: Cluster, node: Node, observed: ObservedState, why: string): EtcdChange {
   const { name: host, timeouts } = node
   const own = clusterOn(cluster, node)
   const { paths, service } = own
   const { etcdutl, etcdctl } = layoutOf(cluster)
   // During an upgrade, the host may have another release than the inventory.
-  const tool = reached(seen, host)?.files.has(etcdutl) === true ? etcdutl : etcdctl
+  const tool = reached(observed, host)?.files.has(etcdutl) === true ? etcdutl : etcdctl
   // A second copy of the data, and two more files of the log.
-  const neededKiB = Math.ceil((neededBytes(seen) ?? 0) / 1024) + 128 * 1024
+  const neededKiB = Math.ceil((neededBytes(observed) ?? 0) / 1024) + 128 * 1024
   return hostChange(host, {
     what: catchUpName,
     why,

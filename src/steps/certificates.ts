@@ -18,17 +18,19 @@ import { shellFile } from '../base/shell-file.ts'
  */
 export const certificates: EtcdStep = {
   name: 'certificates',
-  next: (want, seen) => {
-    const due = reachedHosts(seen).flatMap(([host, on]): Due[] => {
-      if (want.on?.has(host) === false || isUntouched(want.cluster, on)) return []
-      const groups: CertificateGroup[] = want.members.get(host)?.certificates ?? []
+  next: (desired, observed) => {
+    const due = reachedHosts(observed).flatMap(([host, on]): Due[] => {
+      if (desired.on?.has(host) === false || isUntouched(desired.cluster, on)) return []
+      const groups: CertificateGroup[] = desired.members.get(host)?.certificates ?? []
       const wrong = groups.filter(({ files }) => differing(on, files).length > 0)
-      return wrong.length === 0 ? [] : [{ host, on, wrong, serves: servesWithCertificates(want, on) }]
+      return wrong.length === 0 ? [] : [{ host, on, wrong, serves: servesWithCertificates(desired, on) }]
     })
-    const unproven = due.filter(({ serves, wrong }) => serves && wrong.some((group) => isUnproven(group, want, seen)))
+    const unproven = due.filter(
+      ({ serves, wrong }) => serves && wrong.some((group) => isUnproven(group, desired, observed)),
+    )
     // Prefer a follower, so that a bad certificate does not cost the leader.
     const first = unproven.find(({ on }) => !isLeader(on)) ?? unproven[0]
-    return (first === undefined ? due : [first]).map((each) => changeOf(each, want, seen, first !== undefined))
+    return (first === undefined ? due : [first]).map((each) => changeOf(each, desired, observed, first !== undefined))
   },
 }
 
@@ -41,21 +43,26 @@ interface Due {
 }
 
 /** Returns true if no running member uses a certificate that was issued together with this one. */
-function isUnproven({ issue }: CertificateGroup, want: DesiredState, seen: ObservedState): boolean {
+function isUnproven({ issue }: CertificateGroup, desired: DesiredState, observed: ObservedState): boolean {
   if (issue === undefined) return false
-  return !reachedHosts(seen).some(([host, on]) => {
-    const groups: CertificateGroup[] = want.members.get(host)?.certificates ?? []
+  return !reachedHosts(observed).some(([host, on]) => {
+    const groups: CertificateGroup[] = desired.members.get(host)?.certificates ?? []
     const held = groups.filter((group) => group.issue === issue)
     const differs = held.some(({ files }) => differing(on, files).length > 0)
-    return held.length > 0 && !differs && servesWithCertificates(want, on)
+    return held.length > 0 && !differs && servesWithCertificates(desired, on)
   })
 }
 
-function changeOf({ host, wrong, serves }: Due, want: DesiredState, seen: ObservedState, first: boolean): EtcdChange {
+function changeOf(
+  { host, wrong, serves }: Due,
+  desired: DesiredState,
+  observed: ObservedState,
+  first: boolean,
+): EtcdChange {
   const what = `install ${wrong.map((group) => group.what).join(', ')}`
   const files = wrong.flatMap((group) => group.files)
-  const change = putFiles(seen, host, what, files)
-  return serves && wrong.some(({ issue }) => issue !== undefined) ? withProof(change, want, seen, first) : change
+  const change = putFiles(observed, host, what, files)
+  return serves && wrong.some(({ issue }) => issue !== undefined) ? withProof(change, desired, observed, first) : change
 }
 
 /** Returns true if a running member uses the certificate files of etcd-deploy, so that new ones take effect immediately. */
@@ -72,14 +79,19 @@ function servesWithCertificates({ cluster }: Pick<DesiredState, 'cluster'>, on: 
  * certificates like etcd. It connects to the member itself and, with the new peer certificate, to another member. If one of them rejects
  * the certificates, the host restores the previous ones. `first` means that no other member has new certificates yet.
  */
-export function withProof(change: EtcdChange, want: DesiredState, seen: ObservedState, first: boolean): EtcdChange {
-  const { cluster, members } = want
+export function withProof(
+  change: EtcdChange,
+  desired: DesiredState,
+  observed: ObservedState,
+  first: boolean,
+): EtcdChange {
+  const { cluster, members } = desired
   const node = members.get(change.host)?.node
   if (node === undefined) return change
   const { peerCert, peerKey } = layoutOf(cluster)
   const files = change.script.files ?? []
   const paths = files.map(({ path }) => path)
-  const other = cluster.tls.mode === 'mutual' ? urlOfAnother(want, seen, node) : ''
+  const other = cluster.tls.mode === 'mutual' ? urlOfAnother(desired, observed, node) : ''
   return {
     ...change,
     script: {
@@ -87,14 +99,14 @@ export function withProof(change: EtcdChange, want: DesiredState, seen: Observed
       args: [...memberAccess(cluster, node), other, peerCert, peerKey, ...paths],
       files,
     },
-    explain: (failure) => explain(change, want, first, failure),
+    explain: (failure) => explain(change, desired, first, failure),
   }
 }
 
 /** Returns the current client URL of any other running member. The inventory may already have a new address for it. */
-function urlOfAnother(want: DesiredState, seen: ObservedState, { name }: Node): string {
-  const urls = reachedHosts(seen)
-    .filter(([host, on]) => host !== name && servesWithCertificates(want, on))
+function urlOfAnother(desired: DesiredState, observed: ObservedState, { name }: Node): string {
+  const urls = reachedHosts(observed)
+    .filter(([host, on]) => host !== name && servesWithCertificates(desired, on))
     .flatMap(([, on]) => (on.process?.environment['ETCD_ADVERTISE_CLIENT_URLS'] ?? '').split(','))
   return urls.find((url) => url.startsWith('https:')) ?? ''
 }

@@ -15,20 +15,20 @@ import { clusterOn } from '../inventory/paths/cluster-on.ts'
  */
 export const configuration: EtcdStep = {
   name: 'configuration',
-  next: (want, seen) => {
-    const restartTogether = mayRestartTogether(want, seen)
-    return reachedHosts(seen).flatMap(([host, on]) => {
-      const member = want.members.get(host)
+  next: (desired, observed) => {
+    const restartTogether = mayRestartTogether(desired, observed)
+    return reachedHosts(observed).flatMap(([host, on]) => {
+      const member = desired.members.get(host)
       if (member === undefined) return []
       const wrong = differing(on, startFiles(member, on))
       const mayWrite = restartTogether || on.process === undefined || runsAsDesired(on.process, member)
       // If the host booted before its data is restored, the member would start empty beside members with the data of the snapshot.
-      const mustStayDisabled = want.restores !== undefined && !hasWholeMember(clusterOn(want.cluster, host), on)
+      const mustStayDisabled = desired.restores !== undefined && !hasWholeMember(clusterOn(desired.cluster, host), on)
       if (wrong.length > 0 && mayWrite)
-        return [writeChange(seen, host, on, wrong, { service: want.cluster.service.name, mustStayDisabled })]
+        return [writeChange(observed, host, on, wrong, { service: desired.cluster.service.name, mustStayDisabled })]
       if (mustStayDisabled) return []
       if (!on.files.has(member.unit.path) || (on.unit.enabled && !on.unit.needsReload)) return []
-      return [enableChange(host, on, want.cluster.service.name)]
+      return [enableChange(host, on, desired.cluster.service.name)]
     })
   },
 }
@@ -39,13 +39,13 @@ const enableText = 'systemctl enable "$1.service" 2>&1'
 const enableNewText = 'systemctl enable --no-reload "$1.service" 2>&1'
 
 function writeChange(
-  seen: ObservedState,
+  observed: ObservedState,
   host: NodeName,
   on: ReachedHost,
   wrong: DesiredFile[],
   { service, mustStayDisabled }: { service: string; mustStayDisabled: boolean },
 ): EtcdChange {
-  const change = putFiles(seen, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
+  const change = putFiles(observed, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
   const isNew = !on.unit.loaded && wrong.some(({ path }) => path.endsWith('.service') && !on.files.has(path))
   const enable = isNew ? enableNewText : enableText
   return {

@@ -11,13 +11,13 @@ import { otherDataOwner } from '../observe/data-owner.ts'
 /** Creates the directories and sets their permissions. Of the files in existing directories, only data gets another owner. */
 export const directories: EtcdStep = {
   name: 'directories',
-  next: ({ cluster }, seen) => [
-    ...changeEach(seen, (on, host) => {
-      const wrong = directoriesOf(clusterOn(cluster, host), on).filter((want) => differs(on, want))
+  next: ({ cluster }, observed) => [
+    ...changeEach(observed, (on, host) => {
+      const wrong = directoriesOf(clusterOn(cluster, host), on).filter((desired) => differs(on, desired))
       if (wrong.length === 0) return undefined
-      const made = wrong.map((want): [string, ObservedFile] => [
-        want.path,
-        { type: 'directory', size: 0, modifiedS: 0, ...want },
+      const made = wrong.map((desired): [string, ObservedFile] => [
+        desired.path,
+        { type: 'directory', size: 0, modifiedS: 0, ...desired },
       ])
       const reasons = wrong.map(({ path }) => `${path} ${on.files.has(path) ? 'has other permissions' : 'missing'}`)
       return {
@@ -25,13 +25,13 @@ export const directories: EtcdStep = {
         why: reasons.join(', '),
         script: {
           text: makeDirectories,
-          args: wrong.flatMap((want) => [want.path, want.mode.toString(8), want.owner, want.group]),
+          args: wrong.flatMap((desired) => [desired.path, desired.mode.toString(8), desired.owner, desired.group]),
         },
         timeoutMs: 30_000,
         after: (now) => ({ files: withFiles(now, made) }),
       }
     }),
-    ...reachedHosts(seen).flatMap(([host, on]) => giveData(cluster, host, on)),
+    ...reachedHosts(observed).flatMap(([host, on]) => giveData(cluster, host, on)),
   ],
 }
 
@@ -59,12 +59,12 @@ function directoriesOf(cluster: HostCluster, { systemd, found }: ReachedHost): D
   ]
 }
 
-function differs(on: ReachedHost, want: DesiredDirectory): boolean {
-  const seen = on.files.get(want.path)
-  if (seen === undefined) return true
+function differs(on: ReachedHost, desired: DesiredDirectory): boolean {
+  const observed = on.files.get(desired.path)
+  if (observed === undefined) return true
   // Leave the permissions of an existing directory such as /usr/local/bin to the host.
-  if (want.mode === 0o755) return false
-  return seen.mode !== want.mode || seen.owner !== want.owner || seen.group !== want.group
+  if (desired.mode === 0o755) return false
+  return observed.mode !== desired.mode || observed.owner !== desired.owner || observed.group !== desired.group
 }
 
 const makeDirectories = shellFile(import.meta.url, './make-directories.sh')

@@ -13,8 +13,8 @@ import type { EtcdStep } from '../desired/state.ts'
  */
 export const discardRollbackFiles: EtcdStep = {
   name: 'previous files',
-  next: ({ cluster }, seen) =>
-    changeEach(seen, (on) => {
+  next: ({ cluster }, observed) =>
+    changeEach(observed, (on) => {
       const { env, previousDir } = layoutOf(cluster)
       if (!on.files.has(previousDir) || !isHealthyWithCurrentFiles(on, env)) return undefined
       return {

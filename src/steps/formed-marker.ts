@@ -12,17 +12,17 @@ import type { DesiredMember, DesiredState, EtcdStep } from '../desired/state.ts'
 export const rememberFormed: EtcdStep = {
   name: 'remember',
   barrier: true,
-  next: (want, seen) => {
-    const { cluster, formation, members } = want
-    const everyMemberServes = cluster.nodes.every((node) => isHealthy(reached(seen, node.name)))
+  next: (desired, observed) => {
+    const { cluster, formation, members } = desired
+    const everyMemberServes = cluster.nodes.every((node) => isHealthy(reached(observed, node.name)))
     if (formation.kind === 'bootstrap' && !everyMemberServes) return []
-    return reachedHosts(seen).flatMap(([host, on]) => {
-      const [member, clusterId] = [members.get(host), clusterIdOf(want, on)]
+    return reachedHosts(observed).flatMap(([host, on]) => {
+      const [member, clusterId] = [members.get(host), clusterIdOf(desired, on)]
       if (on.formed !== undefined || member === undefined || clusterId === undefined || isUntouched(cluster, on))
         return []
-      const memory = memoryOf(want, member, on, clusterId)
+      const memory = memoryOf(desired, member, on, clusterId)
       // Without the diff: `initial-cluster-state` always changes to `existing` and needs no review.
-      const { diff: _, ...change } = putFiles(seen, host, 'record that the cluster was formed', memory.files)
+      const { diff: _, ...change } = putFiles(observed, host, 'record that the cluster was formed', memory.files)
       return [
         {
           ...change,

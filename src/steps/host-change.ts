@@ -14,10 +14,10 @@ export function hostChange(host: NodeName, { after, ...change }: HostChange): Et
 
 /** Plans at most one change for each reached host. */
 export function changeEach(
-  seen: ObservedState,
+  observed: ObservedState,
   changeOf: (on: ReachedHost, host: NodeName) => HostChange | undefined,
 ): EtcdChange[] {
-  return reachedHosts(seen).flatMap(([host, on]) => {
+  return reachedHosts(observed).flatMap(([host, on]) => {
     const change = changeOf(on, host)
     return change === undefined ? [] : [hostChange(host, change)]
   })

@@ -10,11 +10,11 @@ export interface Playbook {
   name: string
   /**
    * `cluster` (default): like `up`, the run issues certificates and downloads binaries before its first change. Steps find them in
-   * `want.members`. `hosts`: the run does neither, and works without a cluster. `want.members` is empty.
+   * `desired.members`. `hosts`: the run does neither, and works without a cluster. `desired.members` is empty.
    */
   about?: 'cluster' | 'hosts'
   /** Returns all reasons to refuse the run, before anything is changed. See `errorOn` and `warningOn`. */
-  check?(cluster: Cluster, seen: ObservedState): Problem[]
+  check?(cluster: Cluster, observed: ObservedState): Problem[]
   /** At least one. */
   stages: readonly EtcdStage[]
 }
@@ -26,5 +26,5 @@ export function definePlaybook(playbook: Playbook): Playbook {
 
 /** Creates a stage that is reached once its steps need no more changes. */
 export function stage(name: string, steps: readonly EtcdStep[]): EtcdStage {
-  return { name, steps, reached: (want, seen) => nextWave(steps, want, seen).length === 0 }
+  return { name, steps, reached: (desired, observed) => nextWave(steps, desired, observed).length === 0 }
 }

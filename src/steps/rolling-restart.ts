@@ -33,42 +33,42 @@ export function restartAll(sinceMs: number): EtcdStep {
 export interface Restart {
   name: string
   replaces(member: DesiredMember, on: ReachedHost): DesiredFile[]
-  reasonFor(member: DesiredMember, on: ReachedHost, want: DesiredState, seen: ObservedState): string | undefined
+  reasonFor(member: DesiredMember, on: ReachedHost, desired: DesiredState, observed: ObservedState): string | undefined
   /** Extends the change, so that the same command on the host does more. */
-  alter?(change: EtcdChange, member: DesiredMember, want: DesiredState, seen: ObservedState): EtcdChange
+  alter?(change: EtcdChange, member: DesiredMember, desired: DesiredState, observed: ObservedState): EtcdChange
 }
 
 export function restartStep(restart: Restart): EtcdStep {
   return {
     name: restart.name,
-    next: (want, seen) =>
-      reachedHosts(seen)
+    next: (desired, observed) =>
+      reachedHosts(observed)
         .flatMap(([host, on]) => {
-          const member = want.members.get(host)
-          const why = member && restart.reasonFor(member, on, want, seen)
+          const member = desired.members.get(host)
+          const why = member && restart.reasonFor(member, on, desired, observed)
           if (member === undefined || why === undefined) return []
           // A member without connections to its peers comes first. Otherwise each rerun would disconnect one more member.
-          return [{ member, on, why, at: reachesPeers(want.cluster, seen, host) ? turnOf(on) : 0 }]
+          return [{ member, on, why, at: reachesPeers(desired.cluster, observed, host) ? turnOf(on) : 0 }]
         })
         .toSorted((one, other) => one.at - other.at)
         .map(({ member, on, why }) => {
           const replaced = differing(on, restart.replaces(member, on))
-          const change = restartChange(want, seen, member, on, { why, replaced })
-          return restart.alter?.(change, member, want, seen) ?? change
+          const change = restartChange(desired, observed, member, on, { why, replaced })
+          return restart.alter?.(change, member, desired, observed) ?? change
         }),
   }
 }
 
 function restartChange(
   { cluster }: DesiredState,
-  seen: ObservedState,
+  observed: ObservedState,
   member: DesiredMember,
   on: ReachedHost,
   { why, replaced }: { why: string; replaced: DesiredFile[] },
 ): EtcdChange {
   const host = member.node.name
   const diff = diffOf(on, replaced)
-  const transferee = isLeader(on) ? (transfereeFor(seen, host) ?? '') : ''
+  const transferee = isLeader(on) ? (transfereeFor(observed, host) ?? '') : ''
   return {
     host,
     what: 'restart the member',
@@ -81,14 +81,14 @@ function restartChange(
         transferee,
         replaced.map((file) => file.path).join(' '),
         ...memberArguments(cluster, member.node),
-        peersToReach(seen, host),
+        peersToReach(observed, host),
         namedAddresses(cluster, on),
       ],
       files: replaced,
     },
     timeoutMs: 2 * member.node.timeouts.startMs + 120_000,
     stateOf: memberState,
-    explain: memberFailure(cluster, member.node, 'restart the member', hasQuorum(cluster, seen)),
+    explain: memberFailure(cluster, member.node, 'restart the member', hasQuorum(cluster, observed)),
     predict: (before) =>
       withHost(before, host, (now) => ({
         ...healthyAfterStart(now, member),

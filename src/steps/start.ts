@@ -33,25 +33,26 @@ import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '../desir
 export const start: EtcdStep = {
   name: 'start',
   barrier: true,
-  next: (want, seen) => {
-    const restartTogether = mayRestartTogether(want, seen)
-    return reachedHosts(seen).flatMap(([host, on]) => {
-      const member = want.members.get(host)
+  next: (desired, observed) => {
+    const restartTogether = mayRestartTogether(desired, observed)
+    return reachedHosts(observed).flatMap(([host, on]) => {
+      const member = desired.members.get(host)
       if (member === undefined || isHealthy(on)) return []
-      if (on.process === undefined) return insteadOfStart(want, member.node, seen) ?? startsOf(want, member, on, seen)
+      if (on.process === undefined)
+        return insteadOfStart(desired, member.node, observed) ?? startsOf(desired, member, on, observed)
       // Waiting does not help if the member runs with other settings than desired: it needs a restart.
       if (!runsAsDesired(on.process, member)) {
         const why = describeDifferences(on.process, member)
         // No leadership to transfer, no files to back up.
-        const restart = { what: 'restart the member', why, seen, text: restartMember, before: ['', ''] }
-        return restartTogether ? [startChange(want, member, restart)] : []
+        const restart = { what: 'restart the member', why, observed, text: restartMember, before: ['', ''] }
+        return restartTogether ? [startChange(desired, member, restart)] : []
       }
-      if ((restartTogether || hasQuorum(want.cluster, seen)) && isStuck(want, member, on))
-        return [restartStuck(want, member, seen)]
+      if ((restartTogether || hasQuorum(desired.cluster, observed)) && isStuck(desired, member, on))
+        return [restartStuck(desired, member, observed)]
       // In a bootstrap, its log may have to be moved away first. Then the member must start again.
-      const text = want.formation.kind === 'formed' ? waitForMember : startMember
-      const wait = { what: 'wait for the member', why: 'it runs, but is not healthy yet', seen, text }
-      return [{ ...startChange(want, member, wait), waits: true as const }]
+      const text = desired.formation.kind === 'formed' ? waitForMember : startMember
+      const wait = { what: 'wait for the member', why: 'it runs, but is not healthy yet', observed, text }
+      return [{ ...startChange(desired, member, wait), waits: true as const }]
     })
   },
 }
@@ -63,14 +64,14 @@ export const start: EtcdStep = {
  */
 export const startBeforeRestart: EtcdStep = {
   ...start,
-  next: (want, seen) => {
-    const isDown = voters(want.cluster, seen).every(
-      ({ name, health }) => health === 'down' || reached(seen, name) === undefined,
+  next: (desired, observed) => {
+    const isDown = voters(desired.cluster, observed).every(
+      ({ name, health }) => health === 'down' || reached(observed, name) === undefined,
     )
-    return start.next(want, seen).flatMap((change) => {
+    return start.next(desired, observed).flatMap((change) => {
       if (change.waits !== true) return [change]
-      const member = isDown ? want.members.get(change.host) : undefined
-      return member === undefined ? [] : [restartStuck(want, member, seen)]
+      const member = isDown ? desired.members.get(change.host) : undefined
+      return member === undefined ? [] : [restartStuck(desired, member, observed)]
     })
   },
 }
@@ -91,12 +92,12 @@ function isStuck({ formation }: DesiredState, { node }: DesiredMember, { unit, p
  */
 export function mayRestartTogether(
   { cluster, formation, restartTogether }: DesiredState,
-  seen: ObservedState,
+  observed: ObservedState,
 ): boolean {
   if (restartTogether === true) return true
-  if (formation.kind === 'bootstrap') return voters(cluster, seen).every(({ health }) => health === 'down')
+  if (formation.kind === 'bootstrap') return voters(cluster, observed).every(({ health }) => health === 'down')
   return cluster.nodes.every(({ name }) => {
-    const on = reached(seen, name)
+    const on = reached(observed, name)
     return on !== undefined && !isHealthy(on) && (on.process === undefined || on.unit.active !== 'active')
   })
 }
@@ -105,18 +106,23 @@ export function mayRestartTogether(
  * In a bootstrap, each host writes the formed marker itself, once the member list shows that every member has started. This saves a wave.
  * If a member does not start in time, the others do not wait for it, and the step `rememberFormed` writes the markers.
  */
-function startsOf(want: DesiredState, member: DesiredMember, on: ReachedHost, seen: ObservedState): EtcdChange[] {
-  const { cluster, formation } = want
+function startsOf(
+  desired: DesiredState,
+  member: DesiredMember,
+  on: ReachedHost,
+  observed: ObservedState,
+): EtcdChange[] {
+  const { cluster, formation } = desired
   const { name } = member.node
-  const about = { what: 'start the member', why: reasonOf(on), seen }
+  const about = { what: 'start the member', why: reasonOf(on), observed }
   if (formation.kind === 'formed' || on.formed !== undefined)
-    return [startChange(want, member, { ...about, text: startMember, hasWholeLog: true })]
-  const pushes = pushAsItStarts(want, name, on, startDelay(cluster, name))
+    return [startChange(desired, member, { ...about, text: startMember, hasWholeLog: true })]
+  const pushes = pushAsItStarts(desired, name, on, startDelay(cluster, name))
   const urls = cluster.nodes.map((node) => peerUrl(cluster, node))
   const { clusterId, members } = idsOfNewCluster(urls, formation.token)
-  const memory = memoryOf(want, member, on, clusterId)
+  const memory = memoryOf(desired, member, on, clusterId)
   const text = pushes.length === 0 ? startDelay(cluster, name) + startAndRemember : startAndRemember
-  const change = startChange(want, member, { ...about, text, after: members, files: memory.files })
+  const change = startChange(desired, member, { ...about, text, after: members, files: memory.files })
   const predict: EtcdChange['predict'] = (before) =>
     withHost(change.predict(before), name, (now) => remembering(now, memory))
   return [...pushes, { ...change, predict }]
@@ -131,20 +137,20 @@ function startDelay({ nodes }: Cluster, host: NodeName): string {
   return place > 0 ? `sleep ${(place / 10).toFixed(1)}\n` : ''
 }
 
-function restartStuck(want: DesiredState, member: DesiredMember, seen: ObservedState): EtcdChange {
+function restartStuck(desired: DesiredState, member: DesiredMember, observed: ObservedState): EtcdChange {
   const { name } = member.node
-  return startChange(want, member, {
+  return startChange(desired, member, {
     what: 'restart the member',
     why: 'it runs, but does not become healthy by itself',
-    seen,
+    observed,
     text: restartStuckMember,
     // If it cannot connect to its peers, a rolling restart must end here: they would lose their connections to it, too.
-    after: [peersToReach(seen, name), namedAddresses(want.cluster, reached(seen, name))],
+    after: [peersToReach(observed, name), namedAddresses(desired.cluster, reached(observed, name))],
   })
 }
 
 interface Start extends Pick<EtcdChange, 'what' | 'why'>, Pick<Script, 'text' | 'files'> {
-  seen: ObservedState
+  observed: ObservedState
   /** The arguments before and after those of every start. */
   before?: readonly string[]
   after?: readonly string[]
@@ -155,7 +161,7 @@ interface Start extends Pick<EtcdChange, 'what' | 'why'>, Pick<Script, 'text' | 
 function startChange(
   { cluster, formation }: DesiredState,
   { node, environment }: DesiredMember,
-  { what, why, seen, text, before = [], after = [], files, hasWholeLog = formation.kind === 'formed' }: Start,
+  { what, why, observed, text, before = [], after = [], files, hasWholeLog = formation.kind === 'formed' }: Start,
 ): EtcdChange {
   const { paths, service } = clusterOn(cluster, node)
   const log = hasWholeLog ? [] : [paths.data, paths.wal ?? '', service.name]
@@ -170,7 +176,7 @@ function startChange(
     // Double, because a rollback starts the member a second time.
     timeoutMs: 2 * node.timeouts.startMs + 60_000,
     stateOf: memberState,
-    explain: memberFailure(cluster, node, what, hasQuorum(cluster, seen)),
+    explain: memberFailure(cluster, node, what, hasQuorum(cluster, observed)),
     after: (now) => healthyAfterStart(now, { environment }),
   })
 }

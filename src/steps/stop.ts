@@ -13,8 +13,8 @@ export const stopAll: EtcdStep = {
   name: 'stop',
   barrier: true,
   reservedFor: 'stop',
-  next: ({ cluster }, seen) => {
-    const running = reachedHosts(seen).filter(([, on]) => runs(on))
+  next: ({ cluster }, observed) => {
+    const running = reachedHosts(observed).filter(([, on]) => runs(on))
     const followers = running.filter(([, on]) => !isLeader(on))
     return (followers.length > 0 ? followers : running).flatMap(([host]) =>
       stopChange(cluster, host, { why: 'the whole cluster is being stopped', transferee: '' }),
@@ -25,12 +25,12 @@ export const stopAll: EtcdStep = {
 /** Stops some members of a running cluster, one at a time: unhealthy members first, the leader last. */
 export const stopInTurn: EtcdStep = {
   name: 'stop in turn',
-  next: ({ cluster }, seen) =>
-    reachedHosts(seen)
+  next: ({ cluster }, observed) =>
+    reachedHosts(observed)
       .filter(([, on]) => runs(on))
       .toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))
       .flatMap(([host, on]) => {
-        const transferee = isLeader(on) ? (transfereeFor(seen, host) ?? '') : ''
+        const transferee = isLeader(on) ? (transfereeFor(observed, host) ?? '') : ''
         const changes = stopChange(cluster, host, { why: 'requested by this command', transferee })
         return changes.map((change) => ({ ...change, takesDown: host }))
       }),
@@ -42,8 +42,8 @@ export function runs({ process, unit }: ReachedHost): boolean {
 }
 
 /** Returns the quorum arithmetic for a stop of all members. */
-export function arithmeticOfAll(cluster: Cluster, seen: ObservedState): string {
-  const all = voters(cluster, seen)
+export function arithmeticOfAll(cluster: Cluster, observed: ObservedState): string {
+  const all = voters(cluster, observed)
   const healthy = all.filter(({ health }) => health === 'healthy').length
   return `${all.length} voter${all.length === 1 ? '' : 's'}, quorum ${quorumOf(all.length)}, healthy ${healthy}: 0 would be left`
 }
@@ -51,10 +51,10 @@ export function arithmeticOfAll(cluster: Cluster, seen: ObservedState): string {
 /** Returns the quorum arithmetic if stopping these members would lose the quorum. */
 export function arithmeticWithout(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   stopping: ReadonlySet<NodeName>,
 ): string | undefined {
-  const all = voters(cluster, seen)
+  const all = voters(cluster, observed)
   const needed = quorumOf(all.length)
   const healthy = all.filter(({ health }) => health === 'healthy')
   const left = healthy.filter(({ name }) => !stopping.has(name)).length

@@ -17,18 +17,18 @@ import { hostChange, without } from './host-change.ts'
 /** Installs the commands `etcdctl` and `etcdutl` for users on the host. */
 export const etcdctl: EtcdStep = {
   name: 'etcdctl',
-  next: ({ cluster, members }, seen) =>
-    reachedHosts(seen).flatMap(([host, on]) => {
+  next: ({ cluster, members }, observed) =>
+    reachedHosts(observed).flatMap(([host, on]) => {
       const wrapper = isUntouched(cluster, on) ? undefined : members.get(host)?.wrapper
       if (wrapper === undefined) return []
-      const wanted = [
+      const desired = [
         ...wrapperPlaces(cluster, on, 'etcdctl').map((path) => ({ ...wrapper, path })),
         ...etcdutlFiles(cluster, on),
       ]
       // /sbin/etcdctl and /usr/sbin/etcdctl are one file on most hosts.
-      const kept = wanted.map(({ path }) => realPath(path, on))
-      const unwanted = ownWrappers(cluster, on).filter((path) => !kept.includes(realPath(path, on)))
-      return [...install(seen, host, differing(on, wanted)), ...remove(host, unwanted)]
+      const kept = desired.map(({ path }) => realPath(path, on))
+      const obsolete = ownWrappers(cluster, on).filter((path) => !kept.includes(realPath(path, on)))
+      return [...install(observed, host, differing(on, desired)), ...remove(host, obsolete)]
     }),
 }
 
@@ -39,11 +39,11 @@ function etcdutlFiles(cluster: Cluster, on: ReachedHost): DesiredFile[] {
   return wrapperPlaces(cluster, on, 'etcdutl').map((path) => textFile(path, etcdutlWrapper(cluster), rights))
 }
 
-function install(seen: ObservedState, host: NodeName, files: DesiredFile[]): EtcdChange[] {
+function install(observed: ObservedState, host: NodeName, files: DesiredFile[]): EtcdChange[] {
   if (files.length === 0) return []
   const paths = files.map(({ path }) => path)
   const script = { text: installWrappers, args: [...new Set(paths.map((path) => dirname(path)))], files }
-  return [{ ...putFiles(seen, host, `install ${paths.join(', ')}`, files), script }]
+  return [{ ...putFiles(observed, host, `install ${paths.join(', ')}`, files), script }]
 }
 
 function remove(host: NodeName, paths: string[]): EtcdChange[] {

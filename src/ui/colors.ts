@@ -21,8 +21,8 @@ export function wantsColors(isTTY: boolean, env: Environment): boolean {
 }
 
 /** Loads chalk only if colours are wanted. */
-export async function loadColors(wanted: boolean): Promise<Colors> {
-  if (!wanted) return noColors
+export async function loadColors(requested: boolean): Promise<Colors> {
+  if (!requested) return noColors
   const { Chalk } = await import('chalk')
   return new Chalk({ level: 1 })
 }

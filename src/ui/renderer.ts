@@ -13,17 +13,17 @@ export interface Renderer {
 export type RendererName = 'terminal' | 'plain' | 'json'
 
 /** `isTTY` is about stderr, which shows the progress. stdout only contains results. */
-export function chooseRenderer(wanted: {
+export function chooseRenderer(requested: {
   json: boolean
   isTTY: boolean
   env: Environment
   /** Shows each command in its own line, for which the live view has no space. */
   verbose?: boolean
 }): RendererName {
-  if (wanted.json) return 'json'
-  const isDumb = wanted.env.TERM === 'dumb'
-  const isCi = wanted.env.CI !== undefined && wanted.env.CI !== '' && wanted.env.CI !== 'false'
-  return wanted.isTTY && !isDumb && !isCi && wanted.verbose !== true ? 'terminal' : 'plain'
+  if (requested.json) return 'json'
+  const isDumb = requested.env.TERM === 'dumb'
+  const isCi = requested.env.CI !== undefined && requested.env.CI !== '' && requested.env.CI !== 'false'
+  return requested.isTTY && !isDumb && !isCi && requested.verbose !== true ? 'terminal' : 'plain'
 }
 
 /** Loads the renderers for people only if one is chosen. */

@@ -12,11 +12,11 @@ export function deployedUnit(
   node: Node,
   { systemd, running }: { systemd: number; running: string | undefined },
 ): string {
-  const [wanted = '', ...others] = [systemd, ...systemdVersions].map((each) =>
+  const [desired = '', ...others] = [systemd, ...systemdVersions].map((each) =>
     checksumOf(firstUnitText(cluster, node, each)),
   )
   // systemd may have been upgraded since the member was started.
-  return running !== undefined && others.includes(running) ? running : wanted
+  return running !== undefined && others.includes(running) ? running : desired
 }
 
 export function checksumOf(...texts: readonly string[]): string {

@@ -107,6 +107,6 @@ function defaultSettings(cluster: Cluster, architecture: Architecture): Record<s
 function threads({ service: { gomaxprocs }, tls, version }: Cluster): Record<string, string> {
   // More threads make it more likely that gRPC over http works: see sharesPortSafely.
   const atLeastNow = tls.plain?.clients === true && !sharesPortSafely(version) ? 16 : 0
-  const wanted = Math.max(gomaxprocs ?? 0, atLeastNow)
-  return wanted === 0 ? {} : { GOMAXPROCS: String(wanted) }
+  const desired = Math.max(gomaxprocs ?? 0, atLeastNow)
+  return desired === 0 ? {} : { GOMAXPROCS: String(desired) }
 }

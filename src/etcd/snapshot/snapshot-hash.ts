@@ -37,9 +37,9 @@ export function keysHashOf(file: string): KeysHash | undefined {
 
 /** etcd hashes all revisions after the last compaction, and of the earlier ones those that are the present value of a key. */
 function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
-  const each = (wanted: string, take: (element: Element) => void): void => {
+  const each = (desired: string, take: (element: Element) => void): void => {
     const database = new Database(read, readMeta(read, sizeBytes))
-    for (const { name, bucket } of bucketsOf(database)) if (name === wanted) database.each(bucket, take)
+    for (const { name, bucket } of bucketsOf(database)) if (name === desired) database.each(bucket, take)
   }
   const compacted = compactedRevision(read, sizeBytes)
   const present = new Map<string, number>()

@@ -48,7 +48,7 @@ export function wishesOf(asked: AddressArguments, cluster: Cluster, knownEndpoin
   return [wish]
 }
 
-/** Computes the moves. Omits members that already have the wanted endpoints. */
+/** Computes the moves. Omits members that already have the desired endpoints. */
 export function movesOf(cluster: Cluster, wishes: readonly Wish[], from: (node: Node) => Endpoints): Move[] {
   return wishes
     .map((wish) => {

@@ -14,8 +14,8 @@ import { shellFile } from '../../base/shell-file.ts'
 export function backUpData(name: string): EtcdStep {
   return {
     name: 'copy of the data',
-    next: ({ cluster }, seen) =>
-      changeEach(seen, (on, host) => {
+    next: ({ cluster }, observed) =>
+      changeEach(observed, (on, host) => {
         const own = clusterOn(cluster, host)
         const isCopied = on.dataEntries.includes(name)
         if (isHealthy(on) || isCopied || !hasMemberData(own, on) || !hasRoom(own, on)) return undefined

@@ -10,20 +10,20 @@ import { reached, type ObservedState } from '../../observe/state.ts'
 import { takenPorts } from '../../observe/network/port-conflicts.ts'
 
 /** Reasons why members cannot move to their new addresses, found before any file is written. */
-export function checkMoves(cluster: Cluster, moves: readonly Move[], seen: ObservedState): Problem[] {
+export function checkMoves(cluster: Cluster, moves: readonly Move[], observed: ObservedState): Problem[] {
   return moves.flatMap((move) => {
     const node = cluster.nodes.find(({ name }) => name === move.node)
-    const foreign = node === undefined ? [] : checkHostIsFree(cluster, { ...node, ...move.to }, seen)
+    const foreign = node === undefined ? [] : checkHostIsFree(cluster, { ...node, ...move.to }, observed)
     if (foreign.length > 0) return foreign
-    const wrong = [...otherMembers(cluster, move, seen), ...taken(cluster, moves, move), ...loopback(cluster, move)]
+    const wrong = [...otherMembers(cluster, move, observed), ...taken(cluster, moves, move), ...loopback(cluster, move)]
     // If the address itself is wrong, whether the host has it does not matter.
-    return wrong.length > 0 ? wrong : [...absent(move, seen), ...inUse(cluster, move, seen)]
+    return wrong.length > 0 ? wrong : [...absent(move, observed), ...inUse(cluster, move, observed)]
   })
 }
 
 /** The host at the new address may be the host of another member, whose key is in known_hosts too. */
-function otherMembers(cluster: Cluster, { node, to }: Move, seen: ObservedState): Problem[] {
-  const on = reached(seen, node)
+function otherMembers(cluster: Cluster, { node, to }: Move, observed: ObservedState): Problem[] {
+  const on = reached(observed, node)
   const name = on && memberNameOn(cluster, on)
   if (name === undefined || name === node) return []
   return refusalOn(node, {
@@ -72,8 +72,8 @@ function loopback({ nodes }: Cluster, { node, to: { peer } }: Move): Problem[] {
 }
 
 /** etcd would fail to start, because it could not listen on such an address. */
-function absent({ node, from, to }: Move, seen: ObservedState): Problem[] {
-  const on = reached(seen, node)
+function absent({ node, from, to }: Move, observed: ObservedState): Problem[] {
+  const on = reached(observed, node)
   if (on === undefined) return []
   return absentAddresses([to.peer.listen, to.client.listen], on).flatMap((address) =>
     refusalOn(node, {
@@ -90,8 +90,8 @@ function absent({ node, from, to }: Move, seen: ObservedState): Problem[] {
 }
 
 /** The restart would fail after etcd has already recorded the new peer URL. */
-function inUse(cluster: Cluster, { node, from, to }: Move, seen: ObservedState): Problem[] {
-  const on = reached(seen, node)
+function inUse(cluster: Cluster, { node, from, to }: Move, observed: ObservedState): Problem[] {
+  const on = reached(observed, node)
   // If a move is rolled back, the member may still use its previous ports.
   const isAt = [from, on && endpointsOn(cluster, on)].filter((place) => place !== undefined)
   const own = isAt.flatMap(({ peer, client }) => [peer.port, client.port])

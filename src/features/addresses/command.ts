@@ -68,16 +68,16 @@ export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
 
 async function decide(session: Session, options: ChangeIpOptions, found: Found): Promise<Plan | undefined> {
   const { cluster, emit } = session
-  const { seen, own, suspended } = found
+  const { observed, own, suspended } = found
   if (own !== undefined) return planOf(session, options, found, await resumed(session, options, own))
-  const moves = askedMoves(options, cluster, seen)
+  const moves = askedMoves(options, cluster, observed)
   if (moves.length > 0) {
     const finish = `etcd-deploy change-ip${namedInventory(options)}`
     return planOf(session, options, found, beginOperation({ name: operationName, args: { moves }, finish }, suspended))
   }
-  const members = withoutNewNodes(session, seen)
-  await refuseEarlyFor(members, moves, hostsOf(members.cluster, seen))
-  refuse(session, checkQuorum(members.cluster, seen))
+  const members = withoutNewNodes(session, observed)
+  await refuseEarlyFor(members, moves, hostsOf(members.cluster, observed))
+  refuse(session, checkQuorum(members.cluster, observed))
   emit({
     type: 'note',
     message: 'nothing to change: every member already has its address, and no change-ip is unfinished',
@@ -109,16 +109,16 @@ async function resumed(
 }
 
 /** Computes the moves from the arguments; without any, from the differences between the inventory and the hosts. */
-function askedMoves(options: ChangeIpOptions, cluster: Cluster, seen: ObservedState): Move[] {
+function askedMoves(options: ChangeIpOptions, cluster: Cluster, observed: ObservedState): Move[] {
   const currentEndpoints = (node: Cluster['nodes'][number]) => {
-    const on = reached(seen, node.name)
+    const on = reached(observed, node.name)
     return (on && endpointsOn(cluster, on)) ?? endpoints(node)
   }
   const wishes = wishesOf(options, cluster, (node) => [node, currentEndpoints(node)])
   if (wishes.length > 0 || options.map !== undefined) {
     const moves = movesOf(cluster, wishes, currentEndpoints)
     // Settings on the hosts that were edited by hand already have the new address, but etcd still has the old one.
-    return moves.length > 0 || hasQuorum(cluster, seen) ? moves : movesOf(cluster, wishes, endpoints)
+    return moves.length > 0 || hasQuorum(cluster, observed) ? moves : movesOf(cluster, wishes, endpoints)
   }
   return cluster.nodes
     .map((node) => ({ node: node.name, from: currentEndpoints(node), to: endpoints(node) }))
@@ -126,8 +126,8 @@ function askedMoves(options: ChangeIpOptions, cluster: Cluster, seen: ObservedSt
 }
 
 /** If the inventory and the settings were both edited by hand, they agree, but etcd still has the old addresses. */
-function checkQuorum(cluster: Cluster, seen: ObservedState): Problem[] {
-  if (hasQuorum(cluster, seen)) return []
+function checkQuorum(cluster: Cluster, observed: ObservedState): Problem[] {
+  if (hasQuorum(cluster, observed)) return []
   return [
     {
       error: new DeployError({
@@ -142,25 +142,25 @@ function checkQuorum(cluster: Cluster, seen: ObservedState): Problem[] {
   ]
 }
 
-function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found, record: OperationRecord): Plan {
+function planOf(session: Session, options: ChangeIpOptions, { observed, own }: Found, record: OperationRecord): Plan {
   const { cluster, emit } = session
   const moves = movesRecorded(record)
   const names = moves.map(({ node }) => node)
-  const members = withoutNewNodes(session, seen, names)
+  const members = withoutNewNodes(session, observed, names)
   const moved = moving(members.cluster, moves)
   const isNew = own === undefined
   /** Whether the members lost their quorum with their old addresses. Then etcd accepts no new peer URLs. */
-  const recovers = isNew ? !hasQuorum(moved, seen) : record.args['copy'] !== undefined
-  const isRepair = !areAllHealthy(members.cluster, seen)
+  const recovers = isNew ? !hasQuorum(moved, observed) : record.args['copy'] !== undefined
+  const isRepair = !areAllHealthy(members.cluster, observed)
   return {
     record,
     check: async () => {
       if (own === record) return []
-      const impossible = checkMoves(cluster, moves, seen)
+      const impossible = checkMoves(cluster, moves, observed)
       if (impossible.length > 0 || !isNew) return impossible
       await refuseUnsayable(cluster, moves)
       refuse(session, await checkKnownHosts(cluster, moves))
-      await refuseUnissuable(members, moves, seen)
+      await refuseUnissuable(members, moves, observed)
       if (recovers) return checkRecovery(members, moves)
       await refuseEarlyFor(members, moves)
       return []
@@ -169,7 +169,12 @@ function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found
     ask: async () => {
       if (!isNew) return undefined
       if (recovers) return { copy: await confirmRecovery(session, moves) }
-      await confirmQuorumImpact({ ...members, cluster: moved }, options, { names, why: 'its address changes' }, seen)
+      await confirmQuorumImpact(
+        { ...members, cluster: moved },
+        options,
+        { names, why: 'its address changes' },
+        observed,
+      )
       if (options.node === undefined && options.map === undefined) await confirmUnnamed(session, moves)
       return undefined
     },
@@ -183,7 +188,7 @@ function planOf(session: Session, options: ChangeIpOptions, { seen, own }: Found
       }
     },
     report: async (edited) => {
-      reportEndpoints(emit, moving(withoutNewNodes(edited, seen, names).cluster, moves))
+      reportEndpoints(emit, moving(withoutNewNodes(edited, observed, names).cluster, moves))
       noteCopies(session, moves)
     },
   }

@@ -8,12 +8,16 @@ import type { Session } from '../../session/session.ts'
 import { suspendableOperations } from '../../engine/operation-traits.ts'
 import { operationName } from './operation-name.ts'
 
-/** Refuses moves that a run would refuse later, before the inventory is edited. Observes the hosts again, unless `seen` is given. */
-export async function refuseEarlyFor(session: Session, moves: readonly Move[], seen?: ObservedState): Promise<void> {
+/** Refuses moves that a run would refuse later, before the inventory is edited. Observes the hosts again, unless `observed` is given. */
+export async function refuseEarlyFor(
+  session: Session,
+  moves: readonly Move[],
+  observed?: ObservedState,
+): Promise<void> {
   const { cluster } = session
   const operation = [operationName, ...suspendableOperations()]
-  if (moves.length === 0) return refuseMismatch(session, seen, { operation })
-  await refuseEarly(session, seen, { ...changingAddresses(moves), operation })
+  if (moves.length === 0) return refuseMismatch(session, observed, { operation })
+  await refuseEarly(session, observed, { ...changingAddresses(moves), operation })
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
   await session.state.provePassphrase(await session.state.openPkiToSign())
 }
@@ -22,14 +26,14 @@ export async function refuseEarlyFor(session: Session, moves: readonly Move[], s
 export async function refuseUnissuable(
   { cluster, state }: Session,
   moves: readonly Move[],
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<void> {
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
   const ca = (await state.openPki())?.ca()
   if (ca === undefined) return
-  refuseForbiddingCa(moving(cluster, moves), seen, ca)
-  refuseWrongClock(seen, cluster.tls.leafDays)
-  refuseClockBefore(ca, seen, Date.now())
+  refuseForbiddingCa(moving(cluster, moves), observed, ca)
+  refuseWrongClock(observed, cluster.tls.leafDays)
+  refuseClockBefore(ca, observed, Date.now())
 }
 
 /** Certificates contain addresses, but no ports. */

@@ -30,26 +30,26 @@ export const recordedAddressChange = {
     movesRecorded(record).flatMap(({ node, from, to }) => placeDiffers(cluster, node, from, to)),
 } satisfies RecordedOperation
 
-function movesOf(cluster: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
+function movesOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
   const moves = movesRecorded(operation)
   const isRecovery = operation.args['copy'] !== undefined
-  const members = memberList(seen)
+  const members = memberList(observed)
   const moved = moves.filter(({ node, from, to }) => {
-    const on = reached(seen, node)
+    const on = reached(observed, node)
     const current = on && endpointsOn(cluster, on)
     const urls = members?.filter(({ name }) => name === node).flatMap(({ peerUrls }) => peerUrls) ?? []
     const isKnownThere = peerHost(from) !== peerHost(to) && urls.some((url) => new URL(url).host === peerHost(to))
     return isKnownThere || (current !== undefined && sameEndpoints(current, to))
   })
-  const isRedirected = reachedHosts(seen).some(([, { recovery }]) => (recovery?.chains.length ?? 0) > 0)
+  const isRedirected = reachedHosts(observed).some(([, { recovery }]) => (recovery?.chains.length ?? 0) > 0)
   if (moved.length > 0 || isRedirected) {
     const names = moved.map(({ node }) => node).join(', ')
     const why = moved.length > 0 ? `${names} uses the new address already` : 'hosts redirect the old addresses already'
     const back = isRecovery ? [] : [`or move back: ${changeBackLine(moves)}`]
     return { kind: 'changed', why, next: [finishLine(operation), ...back] }
   }
-  const absent = moves.map(({ node }) => node).filter((name) => reached(seen, name) === undefined)
-  if (absent.length > 0) return withoutHosts(cluster, absent, seen)
+  const absent = moves.map(({ node }) => node).filter((name) => reached(observed, name) === undefined)
+  if (absent.length > 0) return withoutHosts(cluster, absent, observed)
   return members === undefined && !isRecovery ? withoutMemberList(operation) : nothingChanged
 }
 

@@ -16,10 +16,10 @@ import type { Session } from '../../session/session.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
 /** Finds every reason why new addresses cannot restore the quorum, or are not needed for it. */
-export function recoveryProblems(cluster: Cluster, moves: readonly Move[], seen: ObservedState): Problem[] {
-  const absent = cluster.nodes.filter(({ name }) => reached(seen, name) === undefined)
-  if (absent.length > 0) return absent.flatMap((node) => unreached(node, seen))
-  if (moves.every(({ node, from }) => has(seen, node, from.peer.listen)))
+export function recoveryProblems(cluster: Cluster, moves: readonly Move[], observed: ObservedState): Problem[] {
+  const absent = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined)
+  if (absent.length > 0) return absent.flatMap((node) => unreached(node, observed))
+  if (moves.every(({ node, from }) => has(observed, node, from.peer.listen)))
     return refusal({
       message:
         'the cluster has no quorum, but not because of addresses: the host of every member to move still has the old one',
@@ -30,7 +30,7 @@ export function recoveryProblems(cluster: Cluster, moves: readonly Move[], seen:
       ],
     })
   const unmapped = cluster.nodes.filter(
-    ({ name, peer, formerly }) => formerly === undefined && !has(seen, name, peer.listen),
+    ({ name, peer, formerly }) => formerly === undefined && !has(observed, name, peer.listen),
   )
   return [
     ...unmapped.flatMap(({ name, peer }) =>
@@ -41,7 +41,7 @@ export function recoveryProblems(cluster: Cluster, moves: readonly Move[], seen:
       }),
     ),
     ...crossing(cluster),
-    ...cannotRedirect(cluster, seen).flatMap((host) =>
+    ...cannotRedirect(cluster, observed).flatMap((host) =>
       refusalOn(host, {
         message:
           'this host cannot redirect old addresses: it has neither iptables nor nft, nor ip with systemd-socket-proxyd',
@@ -55,8 +55,8 @@ export function recoveryProblems(cluster: Cluster, moves: readonly Move[], seen:
   ]
 }
 
-function unreached(node: Node, seen: ObservedState): Problem[] {
-  const [problem] = unreachableProblems(node, seen, { forming: true })
+function unreached(node: Node, observed: ObservedState): Problem[] {
+  const [problem] = unreachableProblems(node, observed, { forming: true })
   const { message = '', tried = 'connect to all hosts', answered } = problem?.error ?? {}
   const isNamed = node.formerly !== undefined
   return refusalOn(node.name, {
@@ -86,19 +86,19 @@ function crossing(cluster: Cluster): Problem[] {
   })
 }
 
-function has(seen: ObservedState, host: string, listen: string): boolean {
-  const on = reached(seen, host)
+function has(observed: ObservedState, host: string, listen: string): boolean {
+  const on = reached(observed, host)
   return on === undefined || absentAddresses([listen], on).length === 0
 }
 
 /** Finds every reason why members that lost their quorum with their old addresses cannot be recovered. */
 export async function checkRecovery(session: Session, moves: readonly Move[]): Promise<Problem[]> {
   const cluster = moving(session.cluster, moves)
-  const seen = await observeHosts({ ...session, cluster }, [recoveryProbe])
-  const refused = recoveryProblems(cluster, moves, seen)
+  const observed = await observeHosts({ ...session, cluster }, [recoveryProbe])
+  const refused = recoveryProblems(cluster, moves, observed)
   if (refused.length > 0) return refused
-  await refuseEarlyFor(session, moves, seen)
-  return reachedHosts(seen)
+  await refuseEarlyFor(session, moves, observed)
+  return reachedHosts(observed)
     .filter(([host, on]) => !hasRoom(clusterOn(cluster, host), on))
     .map(([host, on]) => {
       const neededMiB = Math.ceil((on.recovery?.dataKiB ?? 0) / 1024)

@@ -14,17 +14,17 @@ import { shellFile } from '../../base/shell-file.ts'
  */
 export const redirectOldAddresses: EtcdStep = {
   name: 'redirects of old addresses',
-  next: ({ cluster }, seen) =>
-    changeEach(seen, (on, host) => {
-      const wanted = translationsFor(cluster, host)
-      const tools = toolsFor(wanted, on)
-      if (wanted.length === 0 || tools === undefined) return undefined
-      const rules = wanted.map(({ from, to }) => {
+  next: ({ cluster }, observed) =>
+    changeEach(observed, (on, host) => {
+      const desired = translationsFor(cluster, host)
+      const tools = toolsFor(desired, on)
+      if (desired.length === 0 || tools === undefined) return undefined
+      const rules = desired.map(({ from, to }) => {
         const tool = isIPv6(from.address) ? tools.ipv6 : tools.ipv4
         return [tool, from.address, from.port, to.address, to.port].join(' ')
       })
       if (rules.every((rule) => on.recovery?.rules.includes(rule))) return undefined
-      const redirects = wanted.map(({ from, to }) => `${from.address} to ${to.address}`).join(', ')
+      const redirects = desired.map(({ from, to }) => `${from.address} to ${to.address}`).join(', ')
       const chains = [...new Set(rules.map((rule) => rule.split(' ', 1).join()))]
       return {
         what: `redirect ${redirects}`,
@@ -39,8 +39,8 @@ export const redirectOldAddresses: EtcdStep = {
 /** Follows the update of the peer URLs in etcd. */
 export const removeRedirects: EtcdStep = {
   name: 'removal of redirects',
-  next: ({ cluster }, seen) =>
-    changeEach(seen, (on) => {
+  next: ({ cluster }, observed) =>
+    changeEach(observed, (on) => {
       if (on.recovery === undefined || on.recovery.chains.length === 0) return undefined
       return {
         what: 'remove the redirects of old addresses',
@@ -53,10 +53,10 @@ export const removeRedirects: EtcdStep = {
 }
 
 /** Lists the hosts that lack a tool for the redirects that they need. */
-export function cannotRedirect(cluster: Cluster, seen: ObservedState): string[] {
-  return reachedHosts(seen).flatMap(([host, on]) => {
-    const wanted = isHealthy(on) ? [] : translationsFor(cluster, host)
-    return wanted.length > 0 && toolsFor(wanted, on) === undefined ? [host] : []
+export function cannotRedirect(cluster: Cluster, observed: ObservedState): string[] {
+  return reachedHosts(observed).flatMap(([host, on]) => {
+    const desired = isHealthy(on) ? [] : translationsFor(cluster, host)
+    return desired.length > 0 && toolsFor(desired, on) === undefined ? [host] : []
   })
 }
 
@@ -70,9 +70,9 @@ interface Tools {
   ipv6: string
 }
 
-function toolsFor(wanted: readonly Translation[], { recovery }: ReachedHost): Tools | undefined {
+function toolsFor(desired: readonly Translation[], { recovery }: ReachedHost): Tools | undefined {
   const tools = recovery?.tools ?? []
-  const needed = new Set(wanted.map(({ from }) => (isIPv6(from.address) ? 'ip6tables' : 'iptables')))
+  const needed = new Set(desired.map(({ from }) => (isIPv6(from.address) ? 'ip6tables' : 'iptables')))
   if ([...needed].every((tool) => tools.includes(tool))) return { ipv4: 'iptables', ipv6: 'ip6tables' }
   const other = ['nft', 'alias'].find((tool) => tools.includes(tool))
   return other === undefined ? undefined : { ipv4: other, ipv6: other }

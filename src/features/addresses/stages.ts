@@ -59,7 +59,7 @@ export interface AddressStage {
 export function addressStages(stages: readonly AddressStage[]): Stage<DesiredState, ObservedState, AddressTarget>[] {
   return stages.map((stage) => ({
     ...stage,
-    reached: (want, seen) => reaches[stage.target](want, seen, stage.steps),
+    reached: (desired, observed) => reaches[stage.target](desired, observed, stage.steps),
     ...(waitsForMembers.includes(stage.target) ? { waitUntilReached: true as const } : {}),
   }))
 }
@@ -69,18 +69,19 @@ const waitsForMembers: readonly AddressTarget[] = ['at the new address', 'known 
 
 const reaches: Record<
   AddressTarget,
-  (want: DesiredState, seen: ObservedState, steps: AddressStage['steps']) => boolean
+  (desired: DesiredState, observed: ObservedState, steps: AddressStage['steps']) => boolean
 > = {
-  'certificates name both': (want, seen, steps) => nextWave(steps, want, seen).length === 0,
-  'at the new address': (want, seen) =>
-    movers(want).every((node) => servesAtNew(want, seen, node) && isKnownAtNew(want, seen, node)),
-  'find each other': (want, seen) =>
-    want.cluster.nodes.every(({ name }) => isHealthy(reached(seen, name))) &&
-    movers(want).every((node) => servesAtNew(want, seen, node)),
-  'known at the new address': (want, seen) => movers(want).every((node) => isKnownAtNew(want, seen, node)),
-  'no translation': (want, seen) =>
-    movers(want).every((node) => isKnownAtNew(want, seen, node)) &&
-    reachedHosts(seen).every(([, on]) => on.recovery?.chains.length === 0),
+  'certificates name both': (desired, observed, steps) => nextWave(steps, desired, observed).length === 0,
+  'at the new address': (desired, observed) =>
+    movers(desired).every((node) => servesAtNew(desired, observed, node) && isKnownAtNew(desired, observed, node)),
+  'find each other': (desired, observed) =>
+    desired.cluster.nodes.every(({ name }) => isHealthy(reached(observed, name))) &&
+    movers(desired).every((node) => servesAtNew(desired, observed, node)),
+  'known at the new address': (desired, observed) =>
+    movers(desired).every((node) => isKnownAtNew(desired, observed, node)),
+  'no translation': (desired, observed) =>
+    movers(desired).every((node) => isKnownAtNew(desired, observed, node)) &&
+    reachedHosts(observed).every(([, on]) => on.recovery?.chains.length === 0),
   'nothing names the old': () => false,
 }
 
@@ -88,9 +89,9 @@ function movers({ cluster }: DesiredState): Node[] {
   return cluster.nodes.filter(({ formerly }) => formerly !== undefined)
 }
 
-function servesAtNew(want: DesiredState, seen: ObservedState, { name }: Node): boolean {
-  const on = reached(seen, name)
-  return isHealthy(on) && listensAtNew(want, on?.process?.environment, name)
+function servesAtNew(desired: DesiredState, observed: ObservedState, { name }: Node): boolean {
+  const on = reached(observed, name)
+  return isHealthy(on) && listensAtNew(desired, on?.process?.environment, name)
 }
 
 /** Checks the environment of the running process, as it ignores later changes of its files. */
@@ -99,13 +100,13 @@ export function listensAtNew(
   running: Readonly<Record<string, string>> | undefined,
   name: string,
 ): boolean {
-  const wanted = members.get(name)?.environment
-  return urls.every((variable) => running?.[variable] !== undefined && running[variable] === wanted?.[variable])
+  const desired = members.get(name)?.environment
+  return urls.every((variable) => running?.[variable] !== undefined && running[variable] === desired?.[variable])
 }
 
 const urls = ['ETCD_LISTEN_PEER_URLS', 'ETCD_LISTEN_CLIENT_URLS', 'ETCD_ADVERTISE_CLIENT_URLS']
 
-export function isKnownAtNew({ cluster }: DesiredState, seen: ObservedState, node: Node): boolean {
-  const known = memberOfNode(cluster, node.name, seen)
+export function isKnownAtNew({ cluster }: DesiredState, observed: ObservedState, node: Node): boolean {
+  const known = memberOfNode(cluster, node.name, observed)
   return known?.peerUrls.length === 1 && known.peerUrls[0] === peerUrl(cluster, node)
 }

@@ -17,14 +17,16 @@ import { restartStep, whereItDiffers } from '../../steps/rolling-restart.ts'
 export const updatePeerUrls: EtcdStep = {
   name: 'peer URLs of moved members',
   barrier: true,
-  next: (want, seen) => {
-    const { cluster } = want
-    const [healthy] = reachedHosts(seen).filter(([, on]) => isHealthy(on))
+  next: (desired, observed) => {
+    const { cluster } = desired
+    const [healthy] = reachedHosts(observed).filter(([, on]) => isHealthy(on))
     const node = cluster.nodes.find(({ name }) => name === healthy?.[0])
     if (node === undefined) return []
-    const moved = cluster.nodes.filter((each) => hasLeftOldAddress(want, seen, each) && !isKnownAtNew(want, seen, each))
+    const moved = cluster.nodes.filter(
+      (each) => hasLeftOldAddress(desired, observed, each) && !isKnownAtNew(desired, observed, each),
+    )
     return moved.flatMap((each) => {
-      const member = memberOfNode(cluster, each.name, seen)
+      const member = memberOfNode(cluster, each.name, observed)
       if (member === undefined) return []
       const url = peerUrl(cluster, each)
       return [
@@ -41,10 +43,10 @@ export const updatePeerUrls: EtcdStep = {
   },
 }
 
-function hasLeftOldAddress(want: DesiredState, seen: ObservedState, { name, formerly }: Node): boolean {
-  const on = reached(seen, name)
+function hasLeftOldAddress(desired: DesiredState, observed: ObservedState, { name, formerly }: Node): boolean {
+  const on = reached(observed, name)
   if (formerly === undefined || on === undefined) return false
-  return !isHealthy(on) || listensAtNew(want, on.process?.environment, name)
+  return !isHealthy(on) || listensAtNew(desired, on.process?.environment, name)
 }
 
 const update = shellFile(import.meta.url, '../../observe/update-peer-url-of.sh')
@@ -59,15 +61,15 @@ function withUpdate(
   change: EtcdChange,
   member: DesiredMember,
   { cluster }: DesiredState,
-  seen: ObservedState,
+  observed: ObservedState,
 ): EtcdChange {
   const host = member.node.name
   const url = envValues(textOf(member.env.content))['ETCD_INITIAL_ADVERTISE_PEER_URLS']
   if (url === undefined) return change
-  const known = memberOfNode(cluster, host, seen)
+  const known = memberOfNode(cluster, host, observed)
   if (known?.peerUrls.length === 1 && known.peerUrls[0] === url) return change
   // If no member reports the list, the member on the host itself says which one it is.
-  const id = memberList(seen) === undefined ? reached(seen, host)?.etcd?.status?.memberId : known?.id
+  const id = memberList(observed) === undefined ? reached(observed, host)?.etcd?.status?.memberId : known?.id
   if (id === undefined)
     throw new DeployError({
       message: 'its member ID is unknown, so its peer URL cannot be changed',

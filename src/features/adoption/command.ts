@@ -16,7 +16,7 @@ export async function adopt(addresses: readonly string[], options: AdoptOptions)
   if (wrong !== undefined) return toExitCode(options, () => Promise.reject(wrong))
   if (options.convert === true) return (await import('./conversion/convert.ts')).convert(options)
   if (options.revert !== undefined) return (await import('./revert/revert.ts')).revert(options.revert, options)
-  return (await import('./inspect.ts')).look(addresses, options)
+  return (await import('./inspect.ts')).inspect(addresses, options)
 }
 
 function misuse(

@@ -12,7 +12,7 @@ import { observeMembers } from '../../session/found/observe-members.ts'
 export interface FoundMembers {
   session: Session
   etcds: ReadonlyMap<string, FoundEtcd>
-  seen: ObservedState
+  observed: ObservedState
   store: PkiStore | undefined
 }
 
@@ -28,7 +28,7 @@ export async function duringAdoption(session: Session, confirm?: ConfirmFound): 
   const store = await session.state.openPkiToSign()
   const mayBeFound = store === undefined || cluster.tls.mode === 'off' || store.issued.some(({ adopted }) => adopted)
   if (!mayBeFound) return session
-  const { cluster: withFound, seen } = await observeMembers(session)
+  const { cluster: withFound, observed } = await observeMembers(session)
   const found = withFound.nodes.filter((node) => node.found !== undefined)
   if (found.length === 0) return session
   const now = { ...session, cluster: withFound }
@@ -41,9 +41,9 @@ export async function duringAdoption(session: Session, confirm?: ConfirmFound): 
     }),
   )
   const etcds = new Map(searched.flat())
-  await confirm?.({ session: now, etcds, seen, store })
+  await confirm?.({ session: now, etcds, observed, store })
   if (store !== undefined) return now
-  const clusterId = reachedHosts(seen).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
+  const clusterId = reachedHosts(observed).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
   if (clusterId === undefined) throw refusedError({ message: 'no member tells the ID of the cluster' })
   await importCertificates(now, etcds, { clusterId, given: undefined })
   return now

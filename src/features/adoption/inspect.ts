@@ -33,7 +33,7 @@ export interface InspectOptions extends Pick<
 }
 
 /** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
-export function look(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
+export function inspect(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const file = resolve(options.output ?? 'inventory.ts')
     await checkPlace(file)

@@ -8,10 +8,10 @@ export const recordedAdoption = {
     const { default: playbook } = await import('../../../playbooks/adopt.ts')
     return { stages: playbook.stages, running: adopting }
   },
-  progress: (cluster, operation: OperationRecord, seen) =>
+  progress: (cluster, operation: OperationRecord, observed) =>
     progressOnHosts(
       cluster,
-      seen,
+      observed,
       (on) => readAdopted(cluster, on) !== undefined,
       (names) => ({
         why: `${names} is converted already`,

@@ -9,12 +9,12 @@ import { unknownIssuer } from './obstacles/unkept.ts'
 
 /** A member that is replaced before the conversion runs as the inventory says. So it must not admit other clients than the running ones do. */
 export async function confirmReplacement(
-  { session, etcds, seen, store }: FoundMembers,
+  { session, etcds, observed, store }: FoundMembers,
   name: string,
   options: ConsentOptions & CommonOptions & { with?: string },
 ): Promise<void> {
   const { cluster, emit } = session
-  const pairs = pairsOf(cluster, etcds, seen)
+  const pairs = pairsOf(cluster, etcds, observed)
   for (const { node, member } of pairs) {
     const [obstacle] = [...tlsObstacles(member.etcd, false), ...unknownIssuer(member, cluster)]
     if (obstacle === undefined) continue

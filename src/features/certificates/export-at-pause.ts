@@ -21,7 +21,7 @@ interface ClientExport {
   /** Notes with other commands, such as the rollback. */
   back?: readonly string[]
   /** The observed hosts. New certificates are dated by their clocks, or else by the controller's. */
-  seen?: ObservedState
+  observed?: ObservedState
 }
 
 const nothingObserved: ObservedState = { hosts: new Map() }
@@ -31,10 +31,10 @@ export async function exportForClients(
   session: Session,
   store: PkiStore,
   { stage, message }: NonNullable<Outcome<unknown>['pausedAt']>,
-  { intent, next, back = [], seen = nothingObserved }: ClientExport,
+  { intent, next, back = [], observed = nothingObserved }: ClientExport,
 ): Promise<void> {
   const { cluster, emit } = session
-  const { folder, leaves } = await writeForClients(session, store, seen)
+  const { folder, leaves } = await writeForClients(session, store, observed)
   emit({ type: 'note', message: `${message}; the CA bundle: ${join(folder, 'ca.crt')}` })
   for (const { name } of leaves)
     emit({ type: 'note', message: `for ${name}: ${join(folder, name)} (ca.crt, ${name}.crt, ${name}.key)` })
@@ -45,16 +45,16 @@ export async function exportForClients(
 }
 
 /** Updates the files of an earlier pause, so that no client gets the previous CA from them. */
-export async function renewHandedOut(session: Session, store: PkiStore, seen: ObservedState): Promise<void> {
-  if (existsSync(join(store.folder, 'clients', 'ca.crt'))) await writeForClients(session, store, seen)
+export async function renewHandedOut(session: Session, store: PkiStore, observed: ObservedState): Promise<void> {
+  if (existsSync(join(store.folder, 'clients', 'ca.crt'))) await writeForClients(session, store, observed)
 }
 
 async function writeForClients(
   session: Session,
   store: PkiStore,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<{ folder: string; leaves: StoredLeaf[] }> {
-  const leaves = await clientLeaves(session, store, seen)
+  const leaves = await clientLeaves(session, store, observed)
   const folder = join(store.folder, 'clients')
   await writeFiles([
     { path: join(folder, 'ca.crt'), content: bundleOf(store.trust().client), mode: 0o600 },
@@ -70,15 +70,15 @@ async function writeForClients(
 }
 
 /** Returns a certificate of the current CA for every client, and issues the missing ones. */
-async function clientLeaves({ cluster }: Session, store: PkiStore, seen: ObservedState): Promise<StoredLeaf[]> {
-  const wanted = usableClients(store)
-  const missing = wanted.filter((name) => store.leaf(name, 'client') === undefined)
+async function clientLeaves({ cluster }: Session, store: PkiStore, observed: ObservedState): Promise<StoredLeaf[]> {
+  const desired = usableClients(store)
+  const missing = desired.filter((name) => store.leaf(name, 'client') === undefined)
   if (missing.length > 0) {
-    const times = issueTimes(seen, Date.now(), cluster.tls.leafDays)
+    const times = issueTimes(observed, Date.now(), cluster.tls.leafDays)
     const about = (name: string) => ({ before: newestOf(store, name)?.certificate, ...times })
     await store.issue(missing.map((name) => clientRequest(cluster, name, {}, about(name))))
   }
-  return wanted.flatMap((name) => store.leaf(name, 'client') ?? [])
+  return desired.flatMap((name) => store.leaf(name, 'client') ?? [])
 }
 
 async function whoIsConnected(session: Session): Promise<string> {

@@ -22,7 +22,7 @@ export async function issueClient(
   wishes: ClientWishes,
   directory: string,
 ): Promise<void> {
-  const { cluster, tell } = session
+  const { cluster, printNote } = session
   const store = needStore(session)
   const notBefore = backdated(Date.now())
   const before = lastOf(store, name)
@@ -34,8 +34,8 @@ export async function issueClient(
   if (leaf === undefined) throw new Error('nothing was issued')
   await writeClientFiles(store, leaf, directory)
   const until = leaf.certificate.notAfter.toISOString().slice(0, 10)
-  tell(`${directory}: ca.crt, ${name}.crt and ${name}.key, ${leaf.certificate.subject}, valid until ${until}`)
-  if (leaf.clamped) tell('the certificate expires with its CA, earlier than requested')
+  printNote(`${directory}: ca.crt, ${name}.crt and ${name}.key, ${leaf.certificate.subject}, valid until ${until}`)
+  if (leaf.clamped) printNote('the certificate expires with its CA, earlier than requested')
 }
 
 /** Finds the newest certificate of this client, even if its CA is no longer trusted: the renewed one keeps its subject and names. */
@@ -112,7 +112,7 @@ function isOurBundle(store: PkiStore, text: string): boolean {
 
 /** Returns undefined if the path does not exist. A link or directory has no text, so it counts as a foreign file. */
 async function textOf(path: string): Promise<string | undefined> {
-  const seen = await lstat(path).catch(() => undefined)
-  if (seen === undefined) return undefined
-  return seen.isFile() ? readFile(path, 'utf8') : ''
+  const stats = await lstat(path).catch(() => undefined)
+  if (stats === undefined) return undefined
+  return stats.isFile() ? readFile(path, 'utf8') : ''
 }

@@ -64,7 +64,7 @@ function unexpectedCertificates(facts: StatusFacts): StatusWarning[] {
   const pairs = facts.cluster.nodes.flatMap(({ name: host }) => memberUses.map((use) => ({ host, use })))
   return pairs.flatMap(({ host, use }) => {
     // Until its conversion, it uses files of another tool.
-    if (reached(facts.seen, host)?.found !== undefined) return []
+    if (reached(facts.observed, host)?.found !== undefined) return []
     const served = facts.wire.get(host)?.[use]
     const [file] = installedFor(facts, host, use)
     if (served?.kind !== 'served' || file === undefined || served.certificate.fingerprint === file.fingerprint)

@@ -8,7 +8,7 @@ type Use = 'server' | 'peer'
 
 export interface ServedProof {
   /** Members that do not serve their newest certificate. */
-  stale: { host: string; use: Use; serial: string; wanted: string }[]
+  stale: { host: string; use: Use; serial: string; desired: string }[]
   notSeen: { host: string; use: Use; why: string }[]
 }
 
@@ -23,11 +23,11 @@ export async function proveServed(context: Omit<ObserveContext, 'emit'>, store: 
     'metrics',
   ))
     for (const use of ['server', 'peer'] as const) {
-      const seen = wire[use]
-      const wanted = store.leaf(memberLeafName(cluster, host), use)?.serial
-      if (seen.kind === 'not-seen') proof.notSeen.push({ host, use, why: seen.why })
-      else if (wanted !== undefined && seen.certificate.serial !== wanted)
-        proof.stale.push({ host, use, serial: seen.certificate.serial, wanted })
+      const observed = wire[use]
+      const desired = store.leaf(memberLeafName(cluster, host), use)?.serial
+      if (observed.kind === 'not-seen') proof.notSeen.push({ host, use, why: observed.why })
+      else if (desired !== undefined && observed.certificate.serial !== desired)
+        proof.stale.push({ host, use, serial: observed.certificate.serial, desired })
     }
   return proof
 }

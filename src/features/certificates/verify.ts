@@ -41,11 +41,11 @@ async function restartStale(
   { renewal: _, ...beside }: Beside,
 ): Promise<void> {
   const hosts = [...new Set(stale.map(({ host }) => host))]
-  for (const { host, use, serial, wanted } of stale)
+  for (const { host, use, serial, desired } of stale)
     session.emit({
       type: 'warning',
       host,
-      message: `the member still serves its previous ${use} certificate (serial ${serial}, the new one is ${wanted})`,
+      message: `the member still serves its previous ${use} certificate (serial ${serial}, the new one is ${desired})`,
     })
   const question = `Restart ${hosts.join(', ')} one at a time, so that the new certificates are used?`
   if (!(await session.ask.confirm(question, '--yes')))
@@ -58,12 +58,12 @@ async function restartStale(
   })
 }
 
-function stillStale({ host, use, serial, wanted }: ServedProof['stale'][number]): DeployError {
+function stillStale({ host, use, serial, desired }: ServedProof['stale'][number]): DeployError {
   return new DeployError({
     message: `the member does not serve its newest ${use} certificate`,
     host,
     tried: 'a TLS handshake with the member',
-    answered: `serial ${serial}, expected ${wanted}`,
+    answered: `serial ${serial}, expected ${desired}`,
     next: ['check that no other program uses the port', `etcd-deploy restart --on ${host}`],
   })
 }
@@ -96,8 +96,9 @@ function countProved({ emit }: Session, { proved, failed, notSeen }: PeerProof):
 
 function provedText({ connections }: Session, { notSeen }: ServedProof, pairs: number): string {
   const hosts = [...connections].filter(([, { kind }]) => kind === 'connected').map(([name]) => name)
-  const seen = hosts.filter((host) => !notSeen.some((each) => each.host === host))
+  const observed = hosts.filter((host) => !notSeen.some((each) => each.host === host))
   const accepted = pairs === 0 ? '' : `; ${pairs} handshakes between members`
-  if (seen.length === 0 && pairs === 0) return 'the certificates are installed, but no TLS handshake could verify them'
-  return `verified with TLS handshakes: newest certificates on ${seen.join(', ') || 'no member'}${accepted}`
+  if (observed.length === 0 && pairs === 0)
+    return 'the certificates are installed, but no TLS handshake could verify them'
+  return `verified with TLS handshakes: newest certificates on ${observed.join(', ') || 'no member'}${accepted}`
 }

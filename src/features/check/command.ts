@@ -36,12 +36,12 @@ export function check(options: CheckOptions): Promise<ExitCode> {
 }
 
 async function measure(connected: Session, { load: size }: CheckOptions): Promise<Measured> {
-  const { cluster, seen: first } = await observeMembers(connected)
+  const { cluster, observed: first } = await observeMembers(connected)
   const session = { ...connected, cluster }
   const { emit, signal } = session
   const missing = unreachableHosts(cluster, first).map(({ error }) => error)
   if (missing.length > 0) throw combineErrors(missing, `${missing.length} hosts cannot be measured`)
-  const seen = await withExactClocks(session, first)
+  const observed = await withExactClocks(session, first)
   const hosts = await task(emit, { id: 'network', what: 'measure the round trips' }, () =>
     Promise.all(
       cluster.nodes.map(async (node) => ({
@@ -54,8 +54,8 @@ async function measure(connected: Session, { load: size }: CheckOptions): Promis
   const [disks, load] =
     size === undefined
       ? await task(emit, { id: 'disks', what: `measure the disks for ${measuredS} s` }, () =>
-          measureDisks(session, seen, () => sleep(measuredS * 1000, null, { signal })),
+          measureDisks(session, observed, () => sleep(measuredS * 1000, null, { signal })),
         )
-      : await withLoad(session, seen, size, (run) => measureDisks(session, seen, run, { writes: true }))
-  return { cluster, seen, hosts, disks, load, advice: await adviceOfFeatures(session) }
+      : await withLoad(session, observed, size, (run) => measureDisks(session, observed, run, { writes: true }))
+  return { cluster, observed, hosts, disks, load, advice: await adviceOfFeatures(session) }
 }

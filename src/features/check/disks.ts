@@ -24,19 +24,21 @@ export const measuredS = 10
  */
 export async function measureDisks<T>(
   session: Session,
-  seen: ObservedState,
+  observed: ObservedState,
   meanwhile: () => Promise<T>,
   { writes } = { writes: false },
 ): Promise<[Map<NodeName, DiskMeasured>, T]> {
   const pki = await session.state.openPki().catch(() => undefined)
-  const connections = new Map([...session.connections].filter(([name]) => reached(seen, name)?.process !== undefined))
+  const connections = new Map(
+    [...session.connections].filter(([name]) => reached(observed, name)?.process !== undefined),
+  )
   const read = () => observeWires({ ...session, connections }, pki?.leaf(adminName, 'client'))
   const first = await read()
   const hasFigures = (name: NodeName): boolean => {
     const metrics = first.get(name)?.metrics
     return metrics?.kind === 'read' && (writes || !('why' in memberDisk(undefined, metrics)))
   }
-  const others = reachedHosts(seen).filter(([name]) => !hasFigures(name))
+  const others = reachedHosts(observed).filter(([name]) => !hasFigures(name))
   const [ofThrowaways, result] = await Promise.all([
     Promise.all(others.map(async ([name, on]) => [name, await throwaway(session, name, on)] as const)),
     meanwhile(),

@@ -26,7 +26,7 @@ type Size = LoadResult['size']
 /** Checks that the cluster can take the load, asks, and holds the locks so that no other command stops a member meanwhile. */
 export async function withLoad<T>(
   session: Session,
-  seen: ObservedState,
+  observed: ObservedState,
   size: Size,
   work: (run: () => Promise<LoadResult>) => Promise<T>,
 ): Promise<T> {
@@ -34,7 +34,7 @@ export async function withLoad<T>(
   const recorded = await session.state.record.read()
   const refuseAt = (now: ObservedState): void =>
     refuse(session, [...otherOperation(recorded, now), ...loadProblems(cluster, now, size)])
-  refuseAt(seen)
+  refuseAt(observed)
   const rate = `${writesPerS[size]} keys a second`
   const question = `Write ${rate} to ${cluster.name} for a minute (${bytesText(growthBytes(size))}), then compact? Clients get slower, the history of all keys is deleted, and slow watchers must read everything again.`
   if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
@@ -49,15 +49,15 @@ export async function withLoad<T>(
   })
 }
 
-export function loadProblems(cluster: Cluster, seen: ObservedState, size: Size): Problem[] {
-  const [alarm] = activeAlarms(seen)
+export function loadProblems(cluster: Cluster, observed: ObservedState, size: Size): Problem[] {
+  const [alarm] = activeAlarms(observed)
   if (alarm !== undefined) return refusal(undefined, `the alarm ${alarm.kind} is active`, 'see etcd-deploy status')
-  if ((memberList(seen)?.length ?? 0) > cluster.nodes.length)
+  if ((memberList(observed)?.length ?? 0) > cluster.nodes.length)
     return refusal(undefined, 'the inventory lacks members, whose quota is unknown', 'see etcd-deploy member list')
   const growth = growthBytes(size)
   const orSmaller = size === 's' ? '' : ', or choose a smaller load'
   return cluster.nodes.flatMap(({ name }) => {
-    const on = reached(seen, name)
+    const on = reached(observed, name)
     const status = on?.etcd?.status
     if (on === undefined || status === undefined || !isHealthy(on))
       return refusal(

@@ -41,7 +41,7 @@ export function medianMs(output: string, peer: string): number | null {
 /** A clock is only known to within the duration of the command that reads it, so this one does nothing else. */
 export async function withExactClocks(
   { cluster, connections, signal }: Session,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<ObservedState> {
   const clocks = await Promise.all(
     cluster.nodes.map(async ({ name }) => {
@@ -51,5 +51,5 @@ export async function withExactClocks(
       return { name, clock: { hostMs: Number(stdout) * 1000, earliestMs, latestMs: Date.now() } }
     }),
   )
-  return clocks.reduce((all, { name, clock }) => withHost(all, name, () => ({ clock })), seen)
+  return clocks.reduce((all, { name, clock }) => withHost(all, name, () => ({ clock })), observed)
 }

@@ -18,7 +18,7 @@ import { timingFor } from './timing.ts'
 
 export interface Measured {
   cluster: Cluster
-  seen: ObservedState
+  observed: ObservedState
   hosts: readonly MeasuredHost[]
   disks: ReadonlyMap<NodeName, DiskMeasured>
   load: LoadResult | null
@@ -33,7 +33,7 @@ interface MeasuredHost {
 }
 
 export function verdictOf(measured: Measured): CheckJson {
-  const { cluster, seen, load } = measured
+  const { cluster, observed, load } = measured
   const hosts = measured.hosts.map((host) => hostCheck(measured, host))
   const roundTrips = hosts.flatMap(({ roundTripsMs }) => Object.values(roundTripsMs))
   const longestMs = Math.max(0, ...roundTrips.filter((ms) => ms !== null))
@@ -64,7 +64,7 @@ export function verdictOf(measured: Measured): CheckJson {
       ...[...measured.disks].flatMap(uncertainDisk),
       ...measured.hosts.flatMap((host) => littleSpace(measured, host)),
       ...(measured.advice ?? []).map(findingOf),
-      ...clockProblems(seen).map(findingOf),
+      ...clockProblems(observed).map(findingOf),
     ],
   }
 }
@@ -78,9 +78,9 @@ function causeText([cause, findings]: [string, Finding[]]): string {
   return hosts.length === 0 ? cause : `${cause} on ${hosts.join(', ')}`
 }
 
-function hostCheck({ seen, disks }: Measured, { node: { name }, hardware, roundTripsMs }: MeasuredHost): HostCheck {
+function hostCheck({ observed, disks }: Measured, { node: { name }, hardware, roundTripsMs }: MeasuredHost): HostCheck {
   const { cpus, memoryBytes, data } = hardware
-  const [clock = null] = offsetsOf(seen)
+  const [clock = null] = offsetsOf(observed)
     .filter((each) => each.name === name)
     .map(({ least, most }) => ({ offsetMs: Math.round((least + most) / 2), errorMs: Math.ceil((most - least) / 2) }))
   const fileSystem = { type: data.type, mount: data.mount, freeBytes: data.freeBytes }
@@ -122,8 +122,8 @@ function uncertainDisk([host, disk]: [NodeName, DiskMeasured]): Finding[] {
   ]
 }
 
-function fileSystems({ cluster, seen }: Measured, { node }: MeasuredHost): Finding[] {
-  const on = reached(seen, node.name)
+function fileSystems({ cluster, observed }: Measured, { node }: MeasuredHost): Finding[] {
+  const on = reached(observed, node.name)
   return on === undefined ? [] : spaceProblems(cluster, node, on, { hasQuorum: false }).map(findingOf)
 }
 
@@ -147,9 +147,9 @@ function failedLoad(load: LoadResult | null): Finding[] {
   return [{ host: null, message: `the cluster is too slow for load ${load.size}`, next }]
 }
 
-function littleSpace({ seen }: Measured, { node, hardware: { data } }: MeasuredHost): Finding[] {
+function littleSpace({ observed }: Measured, { node, hardware: { data } }: MeasuredHost): Finding[] {
   const quota = quotaOf(node.settings['quota-backend-bytes']) ?? Infinity
-  const needed = 2 * quota - (reached(seen, node.name)?.etcd?.status?.dbSizeBytes ?? 0)
+  const needed = 2 * quota - (reached(observed, node.name)?.etcd?.status?.dbSizeBytes ?? 0)
   if (quota === Infinity || data.freeBytes >= needed) return []
   const message = `${bytesText(data.freeBytes)} are free on ${data.mount}; a full database and its copy during a defragmentation need ${bytesText(needed)}`
   return [{ host: node.name, message, next: ['make the disk larger, or lower quota-backend-bytes'] }]

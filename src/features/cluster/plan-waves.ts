@@ -11,15 +11,17 @@ export async function planWaves<W, S, T>(
   session: Session,
   provider: Provider<W, S, T>,
   stages: readonly Stage<W, S, T>[],
-): Promise<{ seen: S; waves: Wave<S>[] }> {
+): Promise<{ observed: S; waves: Wave<S>[] }> {
   const context = { ...contextOf(session), probes: provider.probes }
-  const seen = provider.see(await observe(context, [...session.connections.keys()]))
-  refuse(session, provider.check(seen))
-  const want = await provider.prepare(seen, { purpose: 'plan' })
-  if (want === undefined) throw new Error('nothing was prepared')
-  refuse(session, provider.checkDesired(want, seen))
-  const waves = stages.flatMap((stage) => allWaves({ ...stage, steps: narrow(stage.steps, session.on) }, want, seen))
-  return { seen, waves }
+  const observed = provider.observedFrom(await observe(context, [...session.connections.keys()]))
+  refuse(session, provider.check(observed))
+  const desired = await provider.prepare(observed, { purpose: 'plan' })
+  if (desired === undefined) throw new Error('nothing was prepared')
+  refuse(session, provider.checkDesired(desired, observed))
+  const waves = stages.flatMap((stage) =>
+    allWaves({ ...stage, steps: narrow(stage.steps, session.on) }, desired, observed),
+  )
+  return { observed, waves }
 }
 
 /** Prints the plan on stdout. `inPki`: the changes in `pki/`. */

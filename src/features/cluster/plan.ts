@@ -12,12 +12,12 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
   return withSession({ command: 'plan' }, options, async (session) => {
     const provider = await openProvider(session)
     const { default: playbook } = await import('../../../playbooks/up.ts')
-    const { seen, waves } = await planWaves(session, provider, playbook.stages)
-    const after = waves.flat().reduce((state, change) => change.predict(state), seen)
-    refuse(session, memberRemarks(session.cluster, seen, after))
+    const { observed, waves } = await planWaves(session, provider, playbook.stages)
+    const after = waves.flat().reduce((state, change) => change.predict(state), observed)
+    refuse(session, memberRemarks(session.cluster, observed, after))
     refuse(session, await adviceOfFeatures(session))
-    const inPki = await provider.toBeMade(seen)
-    const all = [...waves, ...(await planAfterRun(session, options, provider.dueClients(seen)))]
+    const inPki = await provider.toBeMade(observed)
+    const all = [...waves, ...(await planAfterRun(session, options, provider.dueClients(observed)))]
     await answerPlan(session, options, { inPki, waves: all })
     return all.length + inPki.length > 0 && options.detailedExitcode === true ? exitCode.differs : exitCode.done
   })

@@ -22,20 +22,20 @@ import type { Cluster, NodeName } from '../../inventory/model.ts'
 export function start(options: ChangeOptions): Promise<ExitCode> {
   const work = async (session: Session): Promise<ExitCode> => {
     const { cluster, emit, connections } = session
-    const seen = await observeHosts(session)
-    const unfinished = await recordedOperation(session.state, seen)
+    const observed = await observeHosts(session)
+    const unfinished = await recordedOperation(session.state, observed)
     const known = unfinished && (await knownOperation(unfinished))
     const own = unfinished?.args['node']
     // Only the unfinished operation may start the member that it adds or removes. Starting the others does not disturb it.
     if (known === undefined || session.on?.has(String(own)) === true)
-      refuse(session, checkUnfinished(unfinished, undefined, seen))
+      refuse(session, checkUnfinished(unfinished, undefined, observed))
     const names = cluster.nodes.map(({ name }) => name).filter((name) => name !== own)
-    const { targets, notInstalled } = startTargets(names, session.on, seen)
-    const notStartable = missingUnits(cluster, seen, new Set(notInstalled))
+    const { targets, notInstalled } = startTargets(names, session.on, observed)
+    const notStartable = missingUnits(cluster, observed, new Set(notInstalled))
     if (targets.size === 0) refuse(session, notStartable)
-    refuse(session, checkStartQuorum(cluster, seen, targets))
+    refuse(session, checkStartQuorum(cluster, observed, targets))
     const { default: playbook } = await import('../../../playbooks/start.ts')
-    const { seen: after } = await runStages({ ...session, on: targets }, playbook.stages, options, {
+    const { observed: after } = await runStages({ ...session, on: targets }, playbook.stages, options, {
       ...known?.running,
       ...(unfinished && { operation: unfinished.name }),
       may: 'restart',
@@ -49,8 +49,8 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
         host: unhealthy,
         next: ['see the cause with: etcd-deploy status', `then restart it: etcd-deploy restart --on ${unhealthy}`],
       })
-    failIfFull(cluster, seen, after)
-    if (hasQuorum(cluster, seen)) failOnNewAlarm(seen, after)
+    failIfFull(cluster, observed, after)
+    if (hasQuorum(cluster, observed)) failOnNewAlarm(observed, after)
     warnOfAlarms(session, after)
     if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
     refuse(session, notStartable)
@@ -67,10 +67,10 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
 export function startTargets(
   names: readonly NodeName[],
   on: ReadonlySet<NodeName> | undefined,
-  seen: ObservedState,
+  observed: ObservedState,
 ): { targets: ReadonlySet<NodeName>; notInstalled: readonly NodeName[] } {
   const asked = names.filter((name) => on?.has(name) !== false)
-  const notInstalled = asked.filter((name) => reached(seen, name)?.unit.loaded === false)
+  const notInstalled = asked.filter((name) => reached(observed, name)?.unit.loaded === false)
   // Without etcd on any host, there is probably no cluster yet, which the run reports
   if (on === undefined && notInstalled.length === asked.length) return { targets: new Set(asked), notInstalled: [] }
   return { targets: new Set(asked.filter((name) => !notInstalled.includes(name))), notInstalled }

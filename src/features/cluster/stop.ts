@@ -23,12 +23,12 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'stop' }, options, async (session) => {
     const { cluster, on, emit, connections } = session
     const targets = on ?? new Set(cluster.nodes.map(({ name }) => name))
-    const seen = await observeAfterElection(session)
-    const unlisted = unlistedMembers(cluster, seen)
+    const observed = await observeAfterElection(session)
+    const unlisted = unlistedMembers(cluster, observed)
     const whole = targets.size === cluster.nodes.length && unlisted.length === 0
     if (options.allowDowntime !== true) {
-      if (whole) await confirmFullStop(session, seen)
-      else await confirmPartialStop(session, targets, { seen, unlisted })
+      if (whole) await confirmFullStop(session, observed)
+      else await confirmPartialStop(session, targets, { observed, unlisted })
     }
     const { default: playbook } = await import('../../../playbooks/stop.ts')
     const provider = stopProvider(cluster, targets, await session.state.record.read())
@@ -38,7 +38,7 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
       // `stop` restarts no members.
       restarted: new Set(),
     })
-    if (on === undefined) for (const member of unlisted) warnStillRunning(session, seen, member)
+    if (on === undefined) for (const member of unlisted) warnStillRunning(session, observed, member)
     const absent = unreachable(connections).filter((name) => targets.has(name))
     const stopped = [...targets].filter((name) => !absent.includes(name)).join(', ')
     const until = 'stopped until etcd-deploy start, etcd-deploy up or the next boot'
@@ -55,14 +55,14 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
 async function confirmPartialStop(
   session: Session,
   targets: ReadonlySet<string>,
-  { seen, unlisted }: { seen: ObservedState; unlisted: readonly UnlistedMember[] },
+  { observed, unlisted }: { observed: ObservedState; unlisted: readonly UnlistedMember[] },
 ): Promise<void> {
   const { cluster, ask, on } = session
-  refuse(session, checkTargets(cluster, seen, targets), 'nothing was stopped')
+  refuse(session, checkTargets(cluster, observed, targets), 'nothing was stopped')
   const names = [...targets].join(', ')
-  const arithmetic = arithmeticWithout(cluster, seen, targets)
+  const arithmetic = arithmeticWithout(cluster, observed, targets)
   const incomplete = unlisted.length === 0 ? '' : `the inventory lacks ${unlisted.map(memberText).join(', ')}`
-  const additions = unlisted.flatMap((member) => unlistedAdvice(cluster, seen, member))
+  const additions = unlisted.flatMap((member) => unlistedAdvice(cluster, observed, member))
   if (arithmetic !== undefined)
     await confirmedOr(
       ask,
@@ -88,31 +88,31 @@ async function confirmPartialStop(
 }
 
 /** Returns the reasons why the quorum of the remaining members cannot be computed. */
-function checkTargets(cluster: Cluster, seen: ObservedState, targets: ReadonlySet<string>): Problem[] {
-  const mistaken = targetProblems(cluster, seen, targets)
-  if (mistaken.length > 0 || arithmeticWithout(cluster, seen, targets) === undefined) return mistaken
+function checkTargets(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<string>): Problem[] {
+  const mistaken = targetProblems(cluster, observed, targets)
+  if (mistaken.length > 0 || arithmeticWithout(cluster, observed, targets) === undefined) return mistaken
   // If the inventory confuses members, their health is unknown. With a correct inventory, the quorum may suffice.
-  return identityProblems(cluster, seen)
+  return identityProblems(cluster, observed)
 }
 
-function warnStillRunning({ cluster, emit }: Session, seen: ObservedState, member: UnlistedMember): void {
+function warnStillRunning({ cluster, emit }: Session, observed: ObservedState, member: UnlistedMember): void {
   emit({
     type: 'warning',
     message: `${memberText(member)} is a member but not in the inventory, so it was not stopped`,
-    next: unlistedAdvice(cluster, seen, member),
+    next: unlistedAdvice(cluster, observed, member),
   })
 }
 
 /** Asks before it stops the whole cluster, unless all members are already stopped. */
-async function confirmFullStop({ cluster, ask }: Session, seen: ObservedState): Promise<void> {
-  if (!reachedHosts(seen).some(([, on]) => runs(on))) return
-  const [corrupt] = checkStopWhileCorrupt(seen)
+async function confirmFullStop({ cluster, ask }: Session, observed: ObservedState): Promise<void> {
+  if (!reachedHosts(observed).some(([, on]) => runs(on))) return
+  const [corrupt] = checkStopWhileCorrupt(observed)
   if (corrupt !== undefined) {
     const { error } = corrupt
     await confirmedOr(ask, { question: `${error.message}. Stop all members?`, flag: '--allow-downtime' }, error)
     return
   }
-  const question = `stop stops the whole cluster ${cluster.name} (${arithmeticOfAll(cluster, seen)}). Clients cannot read or write until etcd-deploy start. No data is deleted. Continue?`
+  const question = `stop stops the whole cluster ${cluster.name} (${arithmeticOfAll(cluster, observed)}). Clients cannot read or write until etcd-deploy start. No data is deleted. Continue?`
   if (await ask.confirm(question, '--yes')) return
   throw notConfirmed()
 }
@@ -130,25 +130,25 @@ export function stopProvider(
   }
   return {
     ...hosts,
-    check(seen) {
-      const reached = reachedHosts(seen)
-      const unreachable = unreachableHosts(cluster, seen)
+    check(observed) {
+      const reached = reachedHosts(observed)
+      const unreachable = unreachableHosts(cluster, observed)
       const stopped = reached.filter(([host]) => targets.has(host))
-      const vacant = vacantHosts(cluster, seen).filter(({ node }) => targets.has(node.name))
+      const vacant = vacantHosts(cluster, observed).filter(({ node }) => targets.has(node.name))
       return [
-        ...otherOperation(recorded, seen),
+        ...otherOperation(recorded, observed),
         // Only warns of unreachable hosts, so that the other members can be stopped.
         ...unreachable.map((problem) => (reached.length === 0 ? problem : { ...problem, warning: true as const })),
         ...stopped.flatMap(([host, on]) => checkForeignTraces(cluster, host, on)),
         // With a wrong address, SSH may reach the host of another member.
-        ...targetProblems(cluster, seen, targets),
+        ...targetProblems(cluster, observed, targets),
         ...vacant.map((host) => vacantHostProblem(cluster, host, stopOthers(host.node.name))),
-        ...checkDeletedData(cluster, seen, targets),
+        ...checkDeletedData(cluster, observed, targets),
       ]
     },
     /** Lets `--allow-downtime` override every refusal of the quorum check. */
-    guard(change, want, seen) {
-      const refusal = hosts.guard(change, want, seen)
+    guard(change, desired, observed) {
+      const refusal = hosts.guard(change, desired, observed)
       return refusal && { ...refusal, allowedBy: '--allow-downtime' }
     },
   }

@@ -14,7 +14,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'up' }, options, async (session) => {
     const { default: playbook } = await import('../../../playbooks/up.ts')
     const gone = await forgetStopped(session)
-    const { seen } = await runStages(session, playbook.stages, options)
+    const { observed } = await runStages(session, playbook.stages, options)
     const { cluster, emit } = session
     reportEndpoints(emit, cluster)
     const command = `etcd-deploy endpoints --for etcdctl${namedInventory(options)}`
@@ -23,8 +23,8 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
       type: 'note',
       message: `to print the settings for etcdctl, kube-apiserver, kubeadm or k3s, run: ${command}`,
     })
-    warnOfAlarms(session, seen)
-    warnOfV2Keys(session, seen)
+    warnOfAlarms(session, observed)
+    warnOfV2Keys(session, observed)
     await afterRun(session, options, 'failures')
     reportGone(session, gone)
     return exitCode.done

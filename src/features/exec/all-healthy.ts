@@ -5,11 +5,11 @@ import { reached, type ObservedState } from '../../observe/state.ts'
 import { hasTurn, phaseOf } from './marks.ts'
 
 /** Stricter than the quorum check, because a host may not survive its maintenance. Only the member whose turn it is may be down. */
-export function checkAllHealthy({ nodes }: Cluster, seen: ObservedState): Problem[] {
+export function checkAllHealthy({ nodes }: Cluster, observed: ObservedState): Problem[] {
   const unhealthy = nodes
     .map(({ name }) => name)
-    .filter((name) => !isHealthy(reached(seen, name)) || phaseOf(seen, name) === 'shutting-down')
-  const missing = unhealthy.filter((name) => !hasTurn(seen, name))
+    .filter((name) => !isHealthy(reached(observed, name)) || phaseOf(observed, name) === 'shutting-down')
+  const missing = unhealthy.filter((name) => !hasTurn(observed, name))
   // One of two members cannot be healthy during the turn of the other.
   if (missing.length === 0 || (nodes.length === 2 && missing.length < unhealthy.length)) return []
   return refusalOn(missing.join(', '), {

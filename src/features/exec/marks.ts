@@ -22,20 +22,22 @@ export function phaseIn(stdout: string | undefined): Phase {
   return phases.find((phase) => phase === stdout?.trim()) ?? 'waits'
 }
 
-export function phaseOf(seen: ObservedState, name: NodeName): Phase {
-  const on = reached(seen, name)
+export function phaseOf(observed: ObservedState, name: NodeName): Phase {
+  const on = reached(observed, name)
   return phaseIn(on && answerOf(on, 'mark')?.stdout)
 }
 
-export function hasTurn(seen: ObservedState, name: NodeName): boolean {
-  return phaseOf(seen, name).startsWith('must-')
+export function hasTurn(observed: ObservedState, name: NodeName): boolean {
+  return phaseOf(observed, name).startsWith('must-')
 }
 
 /** The hosts that are not done, in their order: one that an earlier run has begun, the followers, the leader. */
-export function hostsLeft({ on }: Pick<Job, 'on'>, seen: ObservedState): NodeName[] {
-  const turns = new Map(reachedHosts(seen).map(([name, host]) => [name, hasTurn(seen, name) ? -1 : turnOf(host)]))
-  return [...seen.hosts.keys()]
-    .filter((name) => on?.includes(name) !== false && phaseOf(seen, name) !== 'done')
+export function hostsLeft({ on }: Pick<Job, 'on'>, observed: ObservedState): NodeName[] {
+  const turns = new Map(
+    reachedHosts(observed).map(([name, host]) => [name, hasTurn(observed, name) ? -1 : turnOf(host)]),
+  )
+  return [...observed.hosts.keys()]
+    .filter((name) => on?.includes(name) !== false && phaseOf(observed, name) !== 'done')
     .toSorted((a, b) => (turns.get(a) ?? 0) - (turns.get(b) ?? 0))
 }
 

@@ -10,8 +10,8 @@ export function etcdCountProbe(): Probe {
 }
 
 /** A reboot also stops the members of other clusters on the same hosts, and no quorum check protects these. */
-export async function confirmOtherEtcds({ ask, on }: Session, seen: ObservedState): Promise<void> {
-  const shared = reachedHosts(seen)
+export async function confirmOtherEtcds({ ask, on }: Session, observed: ObservedState): Promise<void> {
+  const shared = reachedHosts(observed)
     .filter(([name, host]) => on?.has(name) !== false && Number(answerOf(host, 'etcds')?.stdout) > 1)
     .map(([name]) => name)
   if (shared.length === 0) return

@@ -45,7 +45,7 @@ function decide(
   session: Session,
   { options, reconnect }: { options: RollingOptions; reconnect: Reconnect },
   typed: Job | undefined,
-  { own, suspended, seen }: Found,
+  { own, suspended, observed }: Found,
 ): Plan | undefined {
   const { cluster, emit } = session
   const cancels = options.abort === true
@@ -60,7 +60,7 @@ function decide(
     check: async () =>
       own === undefined || cancels ? [] : checkSameJob(own, typed, await session.state.record.read()),
     ask: async () => {
-      if (own === undefined && recordedJob(record).reboot !== 'never') await confirmOtherEtcds(session, seen)
+      if (own === undefined && recordedJob(record).reboot !== 'never') await confirmOtherEtcds(session, observed)
     },
     run: async (_, { intent }) => {
       try {
@@ -70,7 +70,7 @@ function decide(
         await LockedHosts.during(session, (hosts) =>
           (cancels ? cancelTurns : takeTurns)({ hosts, intent, options, reconnect }),
         )
-        return { seen }
+        return { observed }
       } catch (error) {
         await warnOfUnfinished(session)
         throw error

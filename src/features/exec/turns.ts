@@ -36,38 +36,39 @@ export async function takeTurns(run: Rolling): Promise<void> {
   const { session } = hosts
   const job = recordedJob(intent.operation)
   const check = async () => {
-    const seen = await observeSettled(run)
-    const want = await refuseUnfit(run, seen)
-    const [name] = hostsLeft(job, seen)
-    if (name !== undefined) await confirmQuorumImpact(session, options, { names: [name], why: 'exec --rolling' }, seen)
-    return { seen, want, node: session.cluster.nodes.find((node) => node.name === name) }
+    const observed = await observeSettled(run)
+    const desired = await refuseUnfit(run, observed)
+    const [name] = hostsLeft(job, observed)
+    if (name !== undefined)
+      await confirmQuorumImpact(session, options, { names: [name], why: 'exec --rolling' }, observed)
+    return { observed, desired, node: session.cluster.nodes.find((node) => node.name === name) }
   }
   await check()
   await writeRecord(intent, contextOf(session))
   for (;;) {
-    const { seen, want, node } = await check()
-    if (node === undefined) return end(run, seen)
-    await takeTurn(run, node, want, seen)
+    const { observed, desired, node } = await check()
+    if (node === undefined) return end(run, observed)
+    await takeTurn(run, node, desired, observed)
   }
 }
 
 /** Ends the operation where it is, and starts the member that it has stopped. */
 export async function cancelTurns(run: Rolling): Promise<void> {
   const { cluster, emit } = run.hosts.session
-  const seen = await see(run)
-  const left = hostsLeft(recordedJob(run.intent.operation), seen)
+  const observed = await observeAll(run)
+  const left = hostsLeft(recordedJob(run.intent.operation), observed)
   // The record goes first: if the member cannot start, the commands that repair it must not be refused.
-  await end(run, seen)
+  await end(run, observed)
   emit({
     type: 'note',
     message: `exec --rolling is cancelled; hosts that were not finished: ${left.join(', ') || 'none'}`,
   })
-  const begun = cluster.nodes.filter(({ name }) => hasTurn(seen, name))
+  const begun = cluster.nodes.filter(({ name }) => hasTurn(observed, name))
   for (const { name } of begun) run.hosts.session.changed.add(name)
-  await run.hosts.apply(begun.map((node) => startChange(cluster, node, seen)))
+  await run.hosts.apply(begun.map((node) => startChange(cluster, node, observed)))
 }
 
-async function takeTurn(run: Rolling, node: Node, want: DesiredState, seen: ObservedState): Promise<void> {
+async function takeTurn(run: Rolling, node: Node, desired: DesiredState, observed: ObservedState): Promise<void> {
   const { hosts, options, reconnect } = run
   const { session } = hosts
   const { cluster } = session
@@ -76,8 +77,8 @@ async function takeTurn(run: Rolling, node: Node, want: DesiredState, seen: Obse
   const job = recordedJob(record)
   const rebooting = { session, record, reconnect }
   const mark = (phase: Parameters<typeof setMark>[3]): EtcdChange => setMark(cluster, record, name, phase)
-  const stop = stopInTurn.next(want, seen).filter(({ host }) => host === name)
-  const phase = phaseOf(seen, name)
+  const stop = stopInTurn.next(desired, observed).filter(({ host }) => host === name)
+  const phase = phaseOf(observed, name)
   session.changed.add(name)
   try {
     if (phase === 'waits' || phase === 'must-run') {
@@ -90,10 +91,10 @@ async function takeTurn(run: Rolling, node: Node, want: DesiredState, seen: Obse
       await hosts.across(name, () => reboot(rebooting, node))
   } catch (error) {
     // The first error is the one to report. If this attempt fails too, its events show that.
-    await afterFailure(run, node, seen).catch(() => {})
+    await afterFailure(run, node, observed).catch(() => {})
     throw error
   }
-  await hosts.apply([startChange(cluster, node, seen), mark('done')])
+  await hosts.apply([startChange(cluster, node, observed), mark('done')])
   session.restarted.add(name)
 }
 
@@ -104,25 +105,25 @@ async function afterFailure(run: Rolling, node: Node, before: ObservedState): Pr
   const { cluster, restarted } = run.hosts.session
   await run.hosts.apply([startChange(cluster, node, before)])
   restarted.add(node.name)
-  const seen = await see(run)
-  const untouched = reachedHosts(seen).filter(([name]) => ['waits', 'must-run'].includes(phaseOf(seen, name)))
-  if (untouched.length === cluster.nodes.length) await end(run, seen)
+  const observed = await observeAll(run)
+  const untouched = reachedHosts(observed).filter(([name]) => ['waits', 'must-run'].includes(phaseOf(observed, name)))
+  if (untouched.length === cluster.nodes.length) await end(run, observed)
 }
 
 /** The marks outlive the record: with a record and without marks, the command would run on all hosts again. */
-async function end({ hosts, intent }: Rolling, seen: ObservedState): Promise<void> {
+async function end({ hosts, intent }: Rolling, observed: ObservedState): Promise<void> {
   await endIntent(intent, contextOf(hosts.session))
-  await hosts.apply(reachedHosts(seen).map(([name]) => removeMark(hosts.session.cluster, name)))
+  await hosts.apply(reachedHosts(observed).map(([name]) => removeMark(hosts.session.cluster, name)))
 }
 
 /** `observeHosts` would give up too early on a host that is busy with its boot. */
-async function see({ hosts: { session }, intent }: Rolling): Promise<ObservedState> {
+async function observeAll({ hosts: { session }, intent }: Rolling): Promise<ObservedState> {
   const provider = await openProvider(session, { may: 'restart' })
   const probes = (host: string) => [
     ...provider.probes(host, 'during changes'),
     markProbe(session.cluster, intent.operation),
   ]
-  return provider.see(await observe({ ...contextOf(session), probes }, [...session.connections.keys()]))
+  return provider.observedFrom(await observe({ ...contextOf(session), probes }, [...session.connections.keys()]))
 }
 
 /** Members that run get some time to become healthy, as after an election. */
@@ -130,30 +131,31 @@ async function observeSettled(run: Rolling): Promise<ObservedState> {
   const { cluster, signal } = run.hosts.session
   const untilMs = Date.now() + 20_000
   for (;;) {
-    const seen = await see(run)
-    const alive = reachedHosts(seen).filter(([name, on]) => runs(on) || hasTurn(seen, name))
-    if (checkAllHealthy(cluster, seen).length === 0 || alive.length < cluster.nodes.length || Date.now() > untilMs)
-      return seen
+    const observed = await observeAll(run)
+    const alive = reachedHosts(observed).filter(([name, on]) => runs(on) || hasTurn(observed, name))
+    if (checkAllHealthy(cluster, observed).length === 0 || alive.length < cluster.nodes.length || Date.now() > untilMs)
+      return observed
     await sleep(1000, undefined, { signal })
   }
 }
 
 /** Makes the checks of `restart`, so that no member is stopped that could not start again. */
-async function refuseUnfit({ hosts: { session }, intent }: Rolling, seen: ObservedState): Promise<DesiredState> {
+async function refuseUnfit({ hosts: { session }, intent }: Rolling, observed: ObservedState): Promise<DesiredState> {
   const own = [intent.operation, intent.operation.suspended].flatMap((each) => each ?? [])
-  const recorded = await recordedOperation(session.state, seen)
+  const recorded = await recordedOperation(session.state, observed)
   // Another controller may have begun a run with another command before this one had the locks.
-  if (!own.some(({ since }) => since === recorded?.since)) refuse(session, checkUnfinished(recorded, undefined, seen))
+  if (!own.some(({ since }) => since === recorded?.since))
+    refuse(session, checkUnfinished(recorded, undefined, observed))
   const provider = await openProvider(session, { may: 'restart', operation: own.map(({ name }) => name) })
-  refuse(session, provider.check(seen))
-  const want = await provider.prepare(seen, { purpose: 'apply' })
-  if (want === undefined) throw new Error('nothing was prepared')
-  refuse(session, [...provider.checkDesired(want, seen), ...checkAllHealthy(session.cluster, seen)])
-  return want
+  refuse(session, provider.check(observed))
+  const desired = await provider.prepare(observed, { purpose: 'apply' })
+  if (desired === undefined) throw new Error('nothing was prepared')
+  refuse(session, [...provider.checkDesired(desired, observed), ...checkAllHealthy(session.cluster, observed)])
+  return desired
 }
 
 /** After a reboot, systemd has begun the start, and this only waits until the member has caught up. */
-function startChange(cluster: Cluster, node: Node, seen: ObservedState): EtcdChange {
+function startChange(cluster: Cluster, node: Node, observed: ObservedState): EtcdChange {
   const what = 'start the member'
   return hostChange(node.name, {
     what,
@@ -161,7 +163,7 @@ function startChange(cluster: Cluster, node: Node, seen: ObservedState): EtcdCha
     script: { text: startMember, args: memberArguments(cluster, node) },
     timeoutMs: 2 * node.timeouts.startMs + 60_000,
     stateOf: memberState,
-    explain: memberFailure(cluster, node, what, hasQuorum(cluster, seen)),
+    explain: memberFailure(cluster, node, what, hasQuorum(cluster, observed)),
     after: () => ({}),
   })
 }

@@ -27,7 +27,7 @@ export interface ResultStage<Result> {
   steps: readonly EtcdStep[]
 }
 
-export type IsReached = (want: DesiredState, seen: ObservedState, steps: readonly EtcdStep[]) => boolean
+export type IsReached = (desired: DesiredState, observed: ObservedState, steps: readonly EtcdStep[]) => boolean
 
 /** Adds to each stage how to see its result. The next stage waits for the `awaited` ones. */
 export function stagesWith<Result extends string>(
@@ -38,7 +38,7 @@ export function stagesWith<Result extends string>(
     stages.map(({ name, steps, brings }) => ({
       name,
       steps,
-      reached: (want, seen) => reaches[brings](want, seen, steps),
+      reached: (desired, observed) => reaches[brings](desired, observed, steps),
       ...(awaited.includes(brings) && { waitUntilReached: true }),
     }))
 }
@@ -46,10 +46,10 @@ export function stagesWith<Result extends string>(
 /** The results are in etcd's member list, and in the answers of the new member. */
 export const joinStages = stagesWith(
   {
-    files: (want, seen, steps) => nextWave(steps, want, seen).length === 0,
-    'a member': (want, seen) => entryOf(want, seen) !== undefined && serves(want, seen),
-    'a voter': (want, seen) =>
-      entryOf(want, seen)?.isLearner === false && isHealthy(reached(seen, newMember(want)?.name ?? '')),
+    files: (desired, observed, steps) => nextWave(steps, desired, observed).length === 0,
+    'a member': (desired, observed) => entryOf(desired, observed) !== undefined && serves(desired, observed),
+    'a voter': (desired, observed) =>
+      entryOf(desired, observed)?.isLearner === false && isHealthy(reached(observed, newMember(desired)?.name ?? '')),
     'its name to all': () => false,
   },
   ['a member', 'a voter'],
@@ -64,10 +64,10 @@ export function joinsAsLearner({ version }: Pick<Cluster, 'version'>): boolean {
 export const addMember: EtcdStep = {
   name: 'add',
   barrier: true,
-  next: (want, seen) => {
-    const { cluster } = want
-    const [node, healthy] = [newMember(want), healthyNode(want, seen)]
-    if (node === undefined || healthy === undefined || mayBeMember(cluster, node, seen)) return []
+  next: (desired, observed) => {
+    const { cluster } = desired
+    const [node, healthy] = [newMember(desired), healthyNode(desired, observed)]
+    if (node === undefined || healthy === undefined || mayBeMember(cluster, node, observed)) return []
     const url = peerUrl(cluster, node)
     const learner = joinsAsLearner(cluster)
     return [
@@ -88,11 +88,17 @@ export const addMember: EtcdStep = {
 export const startNewMember: EtcdStep = {
   name: 'start of the new member',
   barrier: true,
-  next: (want, seen) => {
-    const node = newMember(want)
-    const member = node && want.members.get(node.name)
-    if (node === undefined || member === undefined || entryOf(want, seen) === undefined || serves(want, seen)) return []
-    const { cluster } = want
+  next: (desired, observed) => {
+    const node = newMember(desired)
+    const member = node && desired.members.get(node.name)
+    if (
+      node === undefined ||
+      member === undefined ||
+      entryOf(desired, observed) === undefined ||
+      serves(desired, observed)
+    )
+      return []
+    const { cluster } = desired
     const isLearner = joinsAsLearner(cluster)
     return [
       hostChange(node.name, {
@@ -115,9 +121,9 @@ export const startNewMember: EtcdStep = {
 export const promote: EtcdStep = {
   name: 'promote',
   barrier: true,
-  next: (want, seen) => {
-    const { cluster } = want
-    const [node, healthy, entry] = [newMember(want), healthyNode(want, seen), entryOf(want, seen)]
+  next: (desired, observed) => {
+    const { cluster } = desired
+    const [node, healthy, entry] = [newMember(desired), healthyNode(desired, observed), entryOf(desired, observed)]
     if (node === undefined || healthy === undefined || entry?.isLearner !== true) return []
     const [url = ''] = outsideClientUrls(cluster, node)
     const change: EtcdChange = {
@@ -146,30 +152,33 @@ export function newMember({ cluster, joins }: Pick<DesiredState, 'cluster' | 'jo
   return cluster.nodes.find(({ name }) => name === joins)
 }
 
-export function knowsMembers(seen: ObservedState): boolean {
-  return memberList(seen) !== undefined
+export function knowsMembers(observed: ObservedState): boolean {
+  return memberList(observed) !== undefined
 }
 
 /** Returns undefined also if the entry may belong to another node. */
-export function entryOf(want: Pick<DesiredState, 'cluster' | 'joins'>, seen: ObservedState): MemberEntry | undefined {
-  const node = newMember(want)
-  return node && memberOfNode(want.cluster, node.name, seen)
+export function entryOf(
+  desired: Pick<DesiredState, 'cluster' | 'joins'>,
+  observed: ObservedState,
+): MemberEntry | undefined {
+  const node = newMember(desired)
+  return node && memberOfNode(desired.cluster, node.name, observed)
 }
 
-function serves(want: DesiredState, seen: ObservedState): boolean {
-  const on = reached(seen, newMember(want)?.name ?? '')
-  return isHealthy(on) || (joinsAsLearner(want.cluster) && on?.etcd?.answers === true)
+function serves(desired: DesiredState, observed: ObservedState): boolean {
+  const on = reached(observed, newMember(desired)?.name ?? '')
+  return isHealthy(on) || (joinsAsLearner(desired.cluster) && on?.etcd?.answers === true)
 }
 
-function healthyNode(want: DesiredState, seen: ObservedState): Node | undefined {
-  const names = reachedHosts(seen)
-    .filter(([name, on]) => name !== want.joins && isHealthy(on))
+function healthyNode(desired: DesiredState, observed: ObservedState): Node | undefined {
+  const names = reachedHosts(observed)
+    .filter(([name, on]) => name !== desired.joins && isHealthy(on))
     .map(([name]) => name)
-  return want.cluster.nodes.find(({ name }) => names.includes(name))
+  return desired.cluster.nodes.find(({ name }) => names.includes(name))
 }
 
-function withEntry(seen: ObservedState, entry: MemberEntry): ObservedState {
-  return withMembers(seen, (members) => [...members.filter(({ id }) => id !== entry.id), entry])
+function withEntry(observed: ObservedState, entry: MemberEntry): ObservedState {
+  return withMembers(observed, (members) => [...members.filter(({ id }) => id !== entry.id), entry])
 }
 
 const add = shellFile(import.meta.url, './add-member.sh')

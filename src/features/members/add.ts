@@ -78,22 +78,24 @@ function planOf(
   session: Session,
   options: OperationOptions,
   [name = '', ...later]: readonly NodeName[],
-  { seen, own, suspended }: Found,
+  { observed, own, suspended }: Found,
 ): Plan | undefined {
   const { cluster, emit } = session
-  const progress = joinProgress(cluster, name, seen)
-  const refused = own === undefined ? checkNewMember(cluster, name, seen) : []
+  const progress = joinProgress(cluster, name, observed)
+  const refused = own === undefined ? checkNewMember(cluster, name, observed) : []
   if (own === undefined && progress === 'joined' && refused.length === 0) {
     emit({ type: 'note', message: `${name} is already a member` })
     return undefined
   }
   const args = { node: name, at: endpoints(nodeNamed(cluster, name)) }
   const finish = `etcd-deploy member add ${name}${namedInventory(options)}`
-  const nodes = cluster.nodes.filter((node) => [name, ...later].includes(node.name) || mayBeMember(cluster, node, seen))
+  const nodes = cluster.nodes.filter(
+    (node) => [name, ...later].includes(node.name) || mayBeMember(cluster, node, observed),
+  )
   return {
     record: own ?? beginOperation({ name: operationName, args, finish }, suspended),
     check: async () => {
-      if (own === undefined && refused.length === 0) await refuseLater(session, later, { seen, suspended })
+      if (own === undefined && refused.length === 0) await refuseLater(session, later, { observed, suspended })
       return refused
     },
     needs: { leadsTo: { ...cluster, nodes }, secrets: own === undefined && progress === 'absent' },
@@ -106,7 +108,7 @@ function planOf(
           next: [],
         })
       const { memberAdd: playbook } = await import('../../../playbooks/member-add.ts')
-      return runJoin(session, options, playbook.stages, { name, seen, about })
+      return runJoin(session, options, playbook.stages, { name, observed, about })
     },
     report: () => removePendingCleanup(session, name),
   }
@@ -116,15 +118,15 @@ function planOf(
 async function refuseLater(
   session: Session,
   names: readonly NodeName[],
-  { seen, suspended }: Pick<Found, 'seen' | 'suspended'>,
+  { observed, suspended }: Pick<Found, 'observed' | 'suspended'>,
 ): Promise<void> {
   const { cluster } = session
-  for (const name of names.filter((each) => joinProgress(cluster, each, seen) === 'absent')) {
+  for (const name of names.filter((each) => joinProgress(cluster, each, observed) === 'absent')) {
     const node = nodeNamed(cluster, name)
-    const checks = [() => checkHostIsFree(cluster, node, seen), () => checkNewerData(cluster, node, seen)]
+    const checks = [() => checkHostIsFree(cluster, node, observed), () => checkNewerData(cluster, node, observed)]
     refuse(session, await firstProblems(checks))
     const change = { joins: name, operation: suspended?.name ?? operationName }
-    await refuseEarly(amongMembers(session, name, seen), undefined, change)
+    await refuseEarly(amongMembers(session, name, observed), undefined, change)
   }
 }
 
@@ -133,38 +135,42 @@ export function runJoin(
   session: Session,
   options: ChangeOptions,
   stages: readonly EtcdStage[],
-  { name, seen, about }: { name: NodeName; seen: ObservedState; about: RunAbout },
+  { name, observed, about }: { name: NodeName; observed: ObservedState; about: RunAbout },
 ): Promise<Outcome<ObservedState>> {
-  return runStages(amongMembers(session, name, seen), stages, options, { ...about, joins: name })
+  return runStages(amongMembers(session, name, observed), stages, options, { ...about, joins: name })
 }
 
 /** Reads from etcd's member list how far a node has joined: the operation record of an interrupted `member add` may be lost. */
-export function joinProgress(cluster: Cluster, name: NodeName, seen: ObservedState): 'absent' | 'joining' | 'joined' {
-  const entry = entryOf({ cluster, joins: name }, seen)
+export function joinProgress(
+  cluster: Cluster,
+  name: NodeName,
+  observed: ObservedState,
+): 'absent' | 'joining' | 'joined' {
+  const entry = entryOf({ cluster, joins: name }, observed)
   if (entry === undefined) return 'absent'
   return isHalfJoined(entry) ? 'joining' : 'joined'
 }
 
-export function checkNewMember(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
+export function checkNewMember(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const node = nodeNamed(cluster, name)
   // The list has its name or its peer URL, perhaps those of another member.
-  if (joinProgress(cluster, name, seen) !== 'absent') return nodeProblems(cluster, node, seen)
-  const foreign = checkHostIsFree(cluster, node, seen)
+  if (joinProgress(cluster, name, observed) !== 'absent') return nodeProblems(cluster, node, observed)
+  const foreign = checkHostIsFree(cluster, node, observed)
   if (foreign.length > 0) return foreign
-  const newer = checkNewerData(cluster, node, seen)
+  const newer = checkNewerData(cluster, node, observed)
   if (newer.length > 0) return newer
-  const unreachable = checkMembersReachable(cluster, name, seen)
+  const unreachable = checkMembersReachable(cluster, name, observed)
   if (unreachable.length > 0) return unreachable
-  return [...otherLearners(cluster, name, seen), ...checkQuorumToAdd(cluster, name, seen)]
+  return [...otherLearners(cluster, name, observed), ...checkQuorumToAdd(cluster, name, observed)]
 }
 
 /** etcd accepts one learner at a time; since 3.6, as many as `max-learners` allows. */
-function otherLearners(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
-  const learners = memberList(seen)?.filter(({ isLearner }) => isLearner) ?? []
+function otherLearners(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  const learners = memberList(observed)?.filter(({ isLearner }) => isLearner) ?? []
   if (learners.length < Math.min(...cluster.nodes.map(({ settings }) => Number(settings['max-learners'] ?? 1))))
     return []
   return learners.flatMap((learner) => {
-    const called = nameOf(cluster, seen, learner)
+    const called = nameOf(cluster, observed, learner)
     const node = cluster.nodes.find((each) => each.name === called)?.name
     return refusalOn(name, {
       message: `${name} cannot be added now: ${called} is still a learner, and etcd accepts one at a time`,

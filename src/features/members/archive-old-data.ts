@@ -13,11 +13,12 @@ import { shellFile } from '../../base/shell-file.ts'
  */
 export const archiveFormerData: EtcdStep = {
   name: 'old data',
-  next: (want, seen) => {
-    const { cluster } = want
-    const node = newMember(want)
-    const on = node && reached(seen, node.name)
-    if (node === undefined || on === undefined || !knowsMembers(seen) || entryOf(want, seen) !== undefined) return []
+  next: (desired, observed) => {
+    const { cluster } = desired
+    const node = newMember(desired)
+    const on = node && reached(observed, node.name)
+    if (node === undefined || on === undefined || !knowsMembers(observed) || entryOf(desired, observed) !== undefined)
+      return []
     const at = layoutOf(cluster)
     const own = clusterOn(cluster, node)
     if (!hasMemberData(own, on) && !on.files.has(at.wasReady) && on.process === undefined) return []

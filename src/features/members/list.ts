@@ -14,8 +14,8 @@ import type { ObservedState } from '../../observe/state.ts'
 /** Prints etcd's members beside the nodes of the inventory. Returns exit code 4 if they differ. */
 export function memberList(options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'member list', stdout: 'answer' }, options, async (session) => {
-    const { cluster, seen } = await observeMembers(session)
-    const rows = memberRows(cluster, seen)
+    const { cluster, observed } = await observeMembers(session)
+    const rows = memberRows(cluster, observed)
     const output: MembersJson = { v: 1, type: 'members', members: rows }
     if (options.json === true) session.answer(`${JSON.stringify(output)}\n`)
     else session.answer(`${await tableOf(rows)}\n`)
@@ -59,8 +59,8 @@ export interface MembersJson {
 }
 
 /** Sorts the members like the inventory; those that it does not have come last. */
-function memberRows(cluster: Cluster, seen: ObservedState): MemberRow[] {
-  const matches = matchedMembers(cluster, seen)
+function memberRows(cluster: Cluster, observed: ObservedState): MemberRow[] {
+  const matches = matchedMembers(cluster, observed)
   if (matches === undefined)
     throw new DeployError({
       message: 'no member answers with the member list',
@@ -74,14 +74,14 @@ function memberRows(cluster: Cluster, seen: ObservedState): MemberRow[] {
       name: member.name || node?.name || '',
       id: member.id,
       role: member.isLearner ? 'learner' : 'voter',
-      healthy: isHealthy(memberHost(cluster, nameOf(cluster, seen, member), seen)),
+      healthy: isHealthy(memberHost(cluster, nameOf(cluster, observed, member), observed)),
       peerUrls: member.peerUrls,
       clientUrls: member.clientUrls,
-      difference: differenceOf(cluster, match, nameOf(cluster, seen, member)),
+      difference: differenceOf(cluster, match, nameOf(cluster, observed, member)),
     }
   })
-  const absent = cluster.nodes.filter((node) => !mayBeMember(cluster, node, seen))
-  const rows = [...known, ...absent.map((node) => absentRow(cluster, node, seen))]
+  const absent = cluster.nodes.filter((node) => !mayBeMember(cluster, node, observed))
+  const rows = [...known, ...absent.map((node) => absentRow(cluster, node, observed))]
   const place = ({ name }: MemberRow): number => {
     const at = cluster.nodes.findIndex((node) => node.name === name)
     return at === -1 ? cluster.nodes.length : at
@@ -100,13 +100,13 @@ function differenceOf(cluster: Cluster, match: MemberMatch, called: string): str
   if (name === '') return 'added, but never started'
   // `adopt` renames the member when it converts it.
   if (name !== node.name && node.found === undefined) return `the inventory calls it ${node.name}`
-  const wanted = peerUrl(cluster, node)
-  return peerUrls.some((url) => url === wanted) ? '' : `the inventory has ${wanted}`
+  const desired = peerUrl(cluster, node)
+  return peerUrls.some((url) => url === desired) ? '' : `the inventory has ${desired}`
 }
 
-function absentRow(cluster: Cluster, node: Node, seen: ObservedState): MemberRow {
+function absentRow(cluster: Cluster, node: Node, observed: ObservedState): MemberRow {
   const difference =
-    checkNewerData(cluster, node, seen).length === 0
+    checkNewerData(cluster, node, observed).length === 0
       ? `in the inventory only: delete it there, or etcd-deploy member add ${node.name}`
       : "in the inventory only; its data may be newer than the cluster's: see etcd-deploy plan"
   return {

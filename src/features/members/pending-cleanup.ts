@@ -29,11 +29,11 @@ export async function removePendingCleanup({ state }: Session, name: NodeName): 
 export function reportCleanup(
   { cluster, emit }: Pick<Session, 'cluster' | 'emit'>,
   { name, node }: RemovedMember,
-  seen: ObservedState,
+  observed: ObservedState,
   finish: string,
 ): void {
   const own = clusterOn(cluster, node ?? name)
-  const on = reached(seen, name)
+  const on = reached(observed, name)
   if (on !== undefined) {
     for (const { folders } of setAsideAt(own, { hosts: new Map([[name, on]]) }))
       emit({ type: 'note', message: `${name}: its data was renamed to ${folders.join(' and ')}` })

@@ -25,11 +25,11 @@ export const recordedAddition = {
   differences: (cluster, { args: { node, at } }) => placeDiffers(cluster, String(node), ...endpointsIn(at)),
 } satisfies RecordedOperation
 
-function additionOf(cluster: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
-  const members = memberList(seen)
+function additionOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+  const members = memberList(observed)
   if (members === undefined) return withoutMemberList(operation)
   const name = String(operation.args['node'])
-  const isAdded = memberOfNode(cluster, name, seen) !== undefined || members.some((member) => member.name === name)
+  const isAdded = memberOfNode(cluster, name, observed) !== undefined || members.some((member) => member.name === name)
   if (!isAdded) return nothingChanged
   const next = [finishLine(operation), `or remove it again: etcd-deploy member remove ${name}`]
   return { kind: 'changed', why: `etcd has added ${name} to its member list`, next }
@@ -55,29 +55,29 @@ export const recordedRemoval = {
   differences: removalDiffers,
 } satisfies RecordedOperation
 
-function removalOf(cluster: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
-  const members = memberList(seen)
+function removalOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+  const members = memberList(observed)
   const removed = leaverRecorded(operation)
   if (members === undefined || removed === undefined) return withoutMemberList(operation)
   const { id, name } = removed
   if (members.some((member) => member.id === id)) return nothingChanged
   // The node has come back as a new member since: this record is a forgotten copy.
-  const isBack = memberOfNode(cluster, name, seen) !== undefined
+  const isBack = memberOfNode(cluster, name, observed) !== undefined
   if (isBack && id !== '') return nothingChanged
   const why = id === '' ? `${name} is no member, and its host is being cleaned up` : `${name} has left the cluster`
   const next = [finishLine(operation), `to add it again, finish the removal, then: etcd-deploy member add ${name}`]
   return { kind: 'changed', why, next }
 }
 
-function removalDiffers(cluster: Cluster, operation: OperationRecord, seen: ObservedState): string[] {
+function removalDiffers(cluster: Cluster, operation: OperationRecord, observed: ObservedState): string[] {
   const removed = leaverRecorded(operation)
   if (removed === undefined) return []
   const { id, name, node } = removed
   const isListed = cluster.nodes.some((each) => each.name === name)
-  const current = memberOfNode(cluster, name, seen)
+  const current = memberOfNode(cluster, name, observed)
   return [
     ...(isListed && node !== undefined ? placeDiffers(cluster, name, node) : []),
-    ...ownerDiffers(cluster, name, id, seen),
+    ...ownerDiffers(cluster, name, id, observed),
     ...(current !== undefined && id !== '' && current.id !== id
       ? [`the record is about member ${id}, but ${name} is member ${current.id}`]
       : []),
@@ -90,10 +90,13 @@ export const recordedReplacement = {
     return typeof node === 'string' ? { stages: await replacementStages(record), running: { joins: node } } : undefined
   },
   progress: replacementOf,
-  differences: (cluster, record, seen) => {
+  differences: (cluster, record, observed) => {
     const { node, id, at } = record.args
     const places = [...movesRecorded(record).flatMap(({ from, to }) => [from, to]), ...endpointsIn(at)]
-    return [...placeDiffers(cluster, String(node), ...places), ...ownerDiffers(cluster, String(node), String(id), seen)]
+    return [
+      ...placeDiffers(cluster, String(node), ...places),
+      ...ownerDiffers(cluster, String(node), String(id), observed),
+    ]
   },
 } satisfies RecordedOperation
 
@@ -102,8 +105,8 @@ export async function replacementStages({ args: { id } }: OperationRecord): Prom
   return memberReplace({ id: String(id) }).stages
 }
 
-function replacementOf(_: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
-  const members = memberList(seen)
+function replacementOf(_: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+  const members = memberList(observed)
   if (members === undefined) return withoutMemberList(operation)
   const { id, node } = operation.args
   if (members.some((member) => member.id === id)) return nothingChanged

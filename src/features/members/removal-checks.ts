@@ -12,7 +12,7 @@ export function removing(leaves: RemovedMember): ClusterChange {
   // `start` and `restart` do not remove the member, even while its removal is unfinished.
   return {
     leaves,
-    check: ({ cluster, may }, seen) => (may === 'restart' ? [] : leavingProblems(cluster, leaves, seen)),
+    check: ({ cluster, may }, observed) => (may === 'restart' ? [] : leavingProblems(cluster, leaves, observed)),
   }
 }
 
@@ -20,12 +20,14 @@ export function removing(leaves: RemovedMember): ClusterChange {
  * Runs again before every change, because the health of the other members may have changed. Problems on the member's own host are only
  * warnings.
  */
-export function leavingProblems(cluster: Cluster, removed: RemovedMember, seen: ObservedState): Problem[] {
+export function leavingProblems(cluster: Cluster, removed: RemovedMember, observed: ObservedState): Problem[] {
   const { id, name, node } = removed
   const nodes = [...withoutNode(cluster, name).nodes, ...(node === undefined ? [] : [node])]
-  const on = reached(seen, name)
+  const on = reached(observed, name)
   return [
-    ...checkQuorumToRemove({ ...cluster, nodes }, removed, seen),
-    ...(on === undefined ? [] : asWarnings(removedHostProblems(clusterOn(cluster, node ?? name), name, on, seen, id))),
+    ...checkQuorumToRemove({ ...cluster, nodes }, removed, observed),
+    ...(on === undefined
+      ? []
+      : asWarnings(removedHostProblems(clusterOn(cluster, node ?? name), name, on, observed, id))),
   ]
 }

@@ -43,13 +43,13 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   const node = { ...member, name: hostName(cluster, member) }
   const connections = new Map([...whole.connections].filter(([name]) => name === node.name))
   const session = { ...whole, connections, cluster: { ...cluster, nodes: [node] } }
-  const seen = await observeHosts(session)
-  const on = reached(seen, node.name)
+  const observed = await observeHosts(session)
+  const on = reached(observed, node.name)
   // The host is in the inventory again, and may have joined the present cluster.
   if (cluster.nodes.some((each) => isSamePlace(each, member)) && on?.formed?.clusterId !== clusterId) return false
   if (on === undefined && word === peer.address) return forgetHost(whole, word)
   const also = [`if the host no longer exists: etcd-deploy member remove ${peer.address}`]
-  refuse(session, unreachableProblems(node, seen, { forming: false, also }))
+  refuse(session, unreachableProblems(node, observed, { forming: false, also }))
   await endMembers(session, clusterId)
   const store = await session.state.openPki()
   await store?.forgetEnded((each) => isSamePlace(each, member))

@@ -15,7 +15,8 @@ export function afterRemoval(id: string, joining: readonly EtcdStage[]): EtcdSta
     left,
     ...joining.map((stage) => ({
       ...stage,
-      reached: (want: DesiredState, seen: ObservedState) => left.reached(want, seen) && stage.reached(want, seen),
+      reached: (desired: DesiredState, observed: ObservedState) =>
+        left.reached(desired, observed) && stage.reached(desired, observed),
     })),
   ]
 }
@@ -25,7 +26,7 @@ function removeMember(id: string): EtcdStage {
   return {
     name: 'the old member has left the cluster',
     steps: [leave(id)],
-    reached: (_, seen) => isRemoved(id, seen),
+    reached: (_, observed) => isRemoved(id, observed),
     // If it started earlier, the new member would take the place of the old one in etcd, but without its data.
     waitUntilReached: true,
   }
@@ -34,7 +35,7 @@ function removeMember(id: string): EtcdStage {
 export const leaveCluster: EtcdStep = {
   name: 'leave',
   barrier: true,
-  next: (want, seen) => (want.leaves === undefined ? [] : leave(want.leaves.id).next(want, seen)),
+  next: (desired, observed) => (desired.leaves === undefined ? [] : leave(desired.leaves.id).next(desired, observed)),
 }
 
 /** Removes a member through another one. A leader hands over the leadership first. */
@@ -42,17 +43,17 @@ function leave(id: string): EtcdStep {
   return {
     name: 'remove',
     barrier: true,
-    next: ({ cluster }, seen) => {
-      const member = memberList(seen)?.find((each) => each.id === id)
-      const others = reachedHosts(seen).filter(([, on]) => isHealthy(on) && on.etcd?.status?.memberId !== id)
+    next: ({ cluster }, observed) => {
+      const member = memberList(observed)?.find((each) => each.id === id)
+      const others = reachedHosts(observed).filter(([, on]) => isHealthy(on) && on.etcd?.status?.memberId !== id)
       const healthy = cluster.nodes.find(({ name }) => others.some(([other]) => other === name))
       if (member === undefined || healthy === undefined) return []
       const leads = others.some(([, on]) => on.etcd?.status?.leader === id)
-      const transferee = leads ? (transfereeFor(seen, id) ?? '') : ''
+      const transferee = leads ? (transfereeFor(observed, id) ?? '') : ''
       return [
         {
           host: healthy.name,
-          what: `remove ${nameOf(cluster, seen, member)} from the cluster`,
+          what: `remove ${nameOf(cluster, observed, member)} from the cluster`,
           why: `the command removes member ${id}`,
           script: {
             text: remove,
@@ -74,32 +75,34 @@ export const leaveStages = stagesWith(
   {
     'out of the cluster': isOut,
     // An unreachable host does not block the stage: a later run cleans it up.
-    'off its host': (want, seen, steps) =>
-      isOut(want, seen) && seen.hosts.has(want.leaves?.name ?? '') && nextWave(steps, want, seen).length === 0,
+    'off its host': (desired, observed, steps) =>
+      isOut(desired, observed) &&
+      observed.hosts.has(desired.leaves?.name ?? '') &&
+      nextWave(steps, desired, observed).length === 0,
     'its name from all': () => false,
   },
   ['out of the cluster'],
 )
 
-function isOut({ leaves }: DesiredState, seen: ObservedState): boolean {
-  return leaves !== undefined && isRemoved(leaves.id, seen)
+function isOut({ leaves }: DesiredState, observed: ObservedState): boolean {
+  return leaves !== undefined && isRemoved(leaves.id, observed)
 }
 
 /** Limits steps of `down` to the host of the removed member, once it has left the cluster and if no other member uses the host. */
 export function onRemovedHost(steps: readonly EtcdStep[]): EtcdStep[] {
   return steps.map((step) => ({
     ...step,
-    next: (want, seen) => {
-      const own = { ...want, cluster: clusterOn(want.cluster, want.leaves ?? {}) }
-      return step.next(own, onlyRemovedHost(own, seen))
+    next: (desired, observed) => {
+      const own = { ...desired, cluster: clusterOn(desired.cluster, desired.leaves ?? {}) }
+      return step.next(own, onlyRemovedHost(own, observed))
     },
   }))
 }
 
-function onlyRemovedHost({ cluster, leaves }: DesiredState, seen: ObservedState): ObservedState {
+function onlyRemovedHost({ cluster, leaves }: DesiredState, observed: ObservedState): ObservedState {
   if (leaves === undefined) return { hosts: new Map() }
-  const on = reached(seen, leaves.name)
-  if (on === undefined || !isRemoved(leaves.id, seen)) return { hosts: new Map() }
-  const isReused = removedHostProblems(cluster, leaves.name, on, seen, leaves.id).length > 0
+  const on = reached(observed, leaves.name)
+  if (on === undefined || !isRemoved(leaves.id, observed)) return { hosts: new Map() }
+  const isReused = removedHostProblems(cluster, leaves.name, on, observed, leaves.id).length > 0
   return { hosts: new Map(isReused ? [] : [[leaves.name, on]]) }
 }

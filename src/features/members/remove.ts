@@ -63,13 +63,13 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
       },
       cancellation: { undo: (record) => undo(session, record) },
       observe: () => observeAfterElection({ ...session, cluster: { ...cluster, nodes } }),
-      suspend: (other, seen) => withoutMember(other, leaverNamed(cluster, word, seen, cleanup)?.name ?? word),
+      suspend: (other, observed) => withoutMember(other, leaverNamed(cluster, word, observed, cleanup)?.name ?? word),
       decide: async (found) => {
-        const target = found.own ? leaverRecorded(found.own) : leaverNamed(cluster, word, found.seen, cleanup)
+        const target = found.own ? leaverRecorded(found.own) : leaverNamed(cluster, word, found.observed, cleanup)
         if (target !== undefined) return planOf(session, options, target, found)
         // Refuses an operation record that cannot be read.
-        refuse(session, checkUnfinished(found.own, undefined, found.seen))
-        await nothingToRemove(session, word, found.seen)
+        refuse(session, checkUnfinished(found.own, undefined, found.observed))
+        await nothingToRemove(session, word, found.observed)
         return undefined
       },
     })
@@ -99,9 +99,9 @@ async function planOf(
   whole: Session,
   options: OperationOptions,
   target: RemovedMember,
-  { seen, own, suspended }: Found,
+  { observed, own, suspended }: Found,
 ): Promise<Plan> {
-  const session = amongMembers(whole, target.name, seen)
+  const session = amongMembers(whole, target.name, observed)
   const finish = `etcd-deploy member remove ${target.name}${namedInventory(options)}`
   const args = { node: target.name, id: target.id, ...(target.node === undefined ? {} : { host: target.node }) }
   const record = own ?? beginOperation({ name: operationName, args, finish }, suspended)
@@ -111,14 +111,14 @@ async function planOf(
     record,
     check: async () => {
       if (own === undefined)
-        await refuseEarly(session, seen, { ...running, operation: operationName, recorded: record })
+        await refuseEarly(session, observed, { ...running, operation: operationName, recorded: record })
       return []
     },
     // Beside another operation, the members have the certificates of its current stage.
     needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
-    snapshot: isRemoved(target.id, seen) ? undefined : { of: session, needs: 'quorum' },
+    snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum' },
     editInventory: async (keep) => {
-      const edited = await editInventory(whole, target, { seen, own }, keep)
+      const edited = await editInventory(whole, target, { observed, own }, keep)
       // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the end.
       await addPendingCleanup(session, target)
       return { ...edited, cluster: withoutNode(session.cluster, target.name) }
@@ -129,7 +129,7 @@ async function planOf(
         ...about,
         intent: { ...intent, notOn: target.name, elsewhere: whole.connections },
       }),
-    report: async ({ cluster, emit }, { seen: now }) => {
+    report: async ({ cluster, emit }, { observed: now }) => {
       if (reached(now, target.name) !== undefined) await removePendingCleanup(session, target.name)
       reportCleanup({ cluster, emit }, target, now, finish)
       reportEndpoints(emit, cluster)
@@ -141,7 +141,7 @@ async function planOf(
 async function editInventory(
   session: Session,
   target: RemovedMember,
-  { seen, own }: Pick<Found, 'seen' | 'own'>,
+  { observed, own }: Pick<Found, 'observed' | 'own'>,
   keep: (more?: OperationRecord['args']) => Promise<void>,
 ): Promise<Pick<EditedInventory, 'open'>> {
   const { cluster, ask } = session
@@ -149,24 +149,24 @@ async function editInventory(
   // `--abort` restores the node from the recorded lines.
   if (node !== undefined && (await removeFromInventory(session, [node], (edit) => keep({ edit }))) === 'edited')
     return {}
-  const isMember = !isRemoved(target.id, seen)
+  const isMember = !isRemoved(target.id, observed)
   if (own === undefined && isMember) {
     const question = `Remove ${target.name} (${target.id}) from the cluster permanently?`
     if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
   }
   // Only the cleanup of the host is left, and the host cannot be reached.
   if (!isMember && own === undefined && node === undefined && target.node !== undefined)
-    refuse(session, unreachableProblems(target.node, seen, { forming: false }))
+    refuse(session, unreachableProblems(target.node, observed, { forming: false }))
   await keep()
   if (node === undefined) return {}
   return { open: { message: `${cluster.file} still has ${target.name}`, next: 'delete it there, then:' } }
 }
 
 /** Succeeds if the member was already removed, and fails for a name that never was a member. */
-async function nothingToRemove(session: Session, word: string, seen: ObservedState): Promise<ExitCode> {
+async function nothingToRemove(session: Session, word: string, observed: ObservedState): Promise<ExitCode> {
   const { cluster, emit } = session
   if (await forgetHost(session, word)) return exitCode.done
-  const members = memberList(seen)
+  const members = memberList(observed)
   const store = await session.state.openPki()
   const wasMember = store?.issued.some(({ name, kind }) => name === word && kind === 'peer') === true
   if (members !== undefined && wasMember) {

@@ -9,7 +9,7 @@ export function removedHostProblems(
   cluster: Cluster,
   name: NodeName,
   on: ReachedHost,
-  seen: ObservedState,
+  observed: ObservedState,
   own: string,
 ): Problem[] {
   const traces = checkHostIsOurs(cluster, name, on)
@@ -17,7 +17,7 @@ export function removedHostProblems(
   const found = memberNameOn(cluster, on) ?? name
   const id = on.etcd?.status?.memberId
   if (id === own) return []
-  const isOther = id !== undefined && memberList(seen)?.some((member) => member.id === id) === true
+  const isOther = id !== undefined && memberList(observed)?.some((member) => member.id === id) === true
   if (found === name && !isOther) return []
   return refusalOn(name, {
     message: `the host now has another member of this cluster: ${found}`,

@@ -15,35 +15,35 @@ import type { RemovedMember } from '../../desired/state.ts'
 export function leaverNamed(
   cluster: Cluster,
   word: string,
-  seen: ObservedState,
+  observed: ObservedState,
   left: Left | undefined,
 ): RemovedMember | undefined {
   const node = cluster.nodes.find(({ name }) => name === word)
-  const member = memberNamed(cluster, word, seen)
+  const member = memberNamed(cluster, word, observed)
   if (member === undefined) return node ? { name: word, id: '', node } : left && removedMemberOf(left)
-  const match = matchedMembers(cluster, seen)?.find((each) => each.member.id === member.id)
+  const match = matchedMembers(cluster, observed)?.find((each) => each.member.id === member.id)
   if (match?.kind === 'matched') return { name: match.node.name, id: member.id, node: match.node }
   const isThere = left !== undefined && (left.memberId === member.id || isAt(cluster, left.node, member))
   // A node in the inventory with this name is another member.
   return isThere && node === undefined
     ? { ...removedMemberOf(left), id: member.id }
-    : { name: nameOf(cluster, seen, member), id: member.id }
+    : { name: nameOf(cluster, observed, member), id: member.id }
 }
 
 /**
  * The member that the command line names, by its node, its name in etcd or its ID. Throws if several can be meant: no command may pick one of
  * them by itself. Undefined: etcd has no such member, or no member reports the list.
  */
-export function memberNamed(cluster: Cluster, word: string, seen: ObservedState): MemberEntry | undefined {
-  const members = memberList(seen) ?? []
+export function memberNamed(cluster: Cluster, word: string, observed: ObservedState): MemberEntry | undefined {
+  const members = memberList(observed) ?? []
   const named = members.filter(({ name }) => name === word && word !== '')
   const isNode = cluster.nodes.some(({ name }) => name === word)
   if (!isNode && named.length === 0) return members.find(({ id }) => isId(id, word))
   // This check finds more than equal names: a host with a copy of another member's data gives that member its own name in etcd.
-  const [unclear] = isNode ? nodeIdentityProblems(cluster, word, seen) : []
+  const [unclear] = isNode ? nodeIdentityProblems(cluster, word, observed) : []
   if (unclear !== undefined) throw unclear.error
   if (named.length > 1) throw namesakes(word, named)
-  return isNode ? memberOfNode(cluster, word, seen) : named[0]
+  return isNode ? memberOfNode(cluster, word, observed) : named[0]
 }
 
 function removedMemberOf({ node, memberId }: Left): RemovedMember {

@@ -18,11 +18,11 @@ import { shellFile } from '../../base/shell-file.ts'
 import { runJoin } from './add.ts'
 
 /** The new member gets its data from whichever member leads then, so all that remain must agree. */
-export function checkRemaining(hashes: Hashes, name: NodeName, seen: ObservedState): Problem[] {
+export function checkRemaining(hashes: Hashes, name: NodeName, observed: ObservedState): Problem[] {
   const all = compareHashes(hashes)
   const remaining = compareHashes({ ...hashes, members: hashes.members.filter((each) => each.name !== name) })
-  const isUnproven = remaining.members.some((each) => each.hash === null && isHealthy(reached(seen, each.name)))
-  const isSuspect = hasDifferences(all) || isCorrupt(seen)
+  const isUnproven = remaining.members.some((each) => each.hash === null && isHealthy(reached(observed, each.name)))
+  const isSuspect = hasDifferences(all) || isCorrupt(observed)
   if (!hasDifferences(remaining) && !(isSuspect && isUnproven)) return []
   return integrityProblems(all, `${name} cannot be replaced, as it could get wrong data: ${all.message}`)
 }
@@ -32,14 +32,14 @@ export async function replaceAndDisarm(
   session: Session,
   options: ChangeOptions,
   stages: readonly EtcdStage[],
-  joining: { name: NodeName; seen: ObservedState; about: RunAbout },
+  joining: { name: NodeName; observed: ObservedState; about: RunAbout },
 ): Promise<Outcome<ObservedState>> {
-  const { name, seen, about } = joining
+  const { name, observed, about } = joining
   // With the record, the same command goes to the alarm after an interruption, and does not replace the member again.
-  const intent = { ...about.intent, ...(isCorrupt(seen) && { stays: true as const }) }
+  const intent = { ...about.intent, ...(isCorrupt(observed) && { stays: true as const }) }
   const joined = await runJoin(session, options, stages, { ...joining, about: { ...about, intent } })
-  if (!isCorrupt(seen) && !isCorrupt(joined.seen)) return joined
-  const integrity = compareHashes(await readHashes(session, joined.seen))
+  if (!isCorrupt(observed) && !isCorrupt(joined.observed)) return joined
+  const integrity = compareHashes(await readHashes(session, joined.observed))
   const isEqual = integrity.verdict === 'equal'
   // The operation ends in both cases, because its record would block the next repair.
   const ended = await runJoin(session, options, isEqual ? [disarmed] : [], joining)
@@ -48,15 +48,15 @@ export async function replaceAndDisarm(
   return ended
 }
 
-function isCorrupt(seen: ObservedState): boolean {
-  return activeAlarms(seen).some(({ kind }) => kind === 'CORRUPT')
+function isCorrupt(observed: ObservedState): boolean {
+  return activeAlarms(observed).some(({ kind }) => kind === 'CORRUPT')
 }
 
 const disarm: EtcdStep = {
   name: 'alarm',
-  next: ({ cluster }, seen) => {
-    const node = memberToAsk(cluster, seen)
-    if (node === undefined || !isCorrupt(seen)) return []
+  next: ({ cluster }, observed) => {
+    const node = memberToAsk(cluster, observed)
+    if (node === undefined || !isCorrupt(observed)) return []
     return [
       {
         host: node.name,
@@ -73,7 +73,7 @@ const disarm: EtcdStep = {
 const disarmed: EtcdStage = {
   name: 'the cluster accepts writes again',
   steps: [disarm],
-  reached: ({ cluster }, seen) => memberToAsk(cluster, seen) !== undefined && !isCorrupt(seen),
+  reached: ({ cluster }, observed) => memberToAsk(cluster, observed) !== undefined && !isCorrupt(observed),
   waitUntilReached: true,
 }
 

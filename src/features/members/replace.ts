@@ -66,7 +66,7 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
 
 function planOf(session: Session, options: ReplaceOptions, name: string, found: Found): Plan {
   const { cluster, emit, ask } = session
-  const { seen, own, suspended } = found
+  const { observed, own, suspended } = found
   const node = nodeNamed(cluster, name)
   if (own !== undefined) refuse(session, checkSameAddress(node, options.with, own))
   const record = own ?? newRecord(session, options, name, found)
@@ -76,28 +76,28 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
     record,
     check: async () => {
       if (own !== undefined) return []
-      const problems = await problemsOf(session, name, moves, { seen, suspended })
+      const problems = await problemsOf(session, name, moves, { observed, suspended })
       if (problems.length > 0) return problems
-      const hashes = await readHashes(session, seen)
+      const hashes = await readHashes(session, observed)
       differs = compareHashes(hashes).differing.includes(name)
-      return checkRemaining(hashes, name, seen)
+      return checkRemaining(hashes, name, observed)
     },
-    needs: { leadsTo: moved(amongMembers(session, name, seen).cluster, moves) },
+    needs: { leadsTo: moved(amongMembers(session, name, observed).cluster, moves) },
     ask: async () => {
       if (differs) return emit({ type: 'note', message: `the data of ${name} differs from that of the majority` })
-      const [elsewhere] = moves.length > 0 ? [] : nodeProblems(cluster, node, seen)
-      const serves = isHealthy(reached(seen, name))
+      const [elsewhere] = moves.length > 0 ? [] : nodeProblems(cluster, node, observed)
+      const serves = isHealthy(reached(observed, name))
         ? `${name} is healthy`
         : elsewhere && `${elsewhere.error.message}, so it may serve there`
       if (own !== undefined || serves === undefined) return
       if (!(await ask.confirm(`${serves}. Replace it anyway?`, '--yes'))) throw notConfirmed()
     },
-    snapshot: { of: amongMembers(session, name, seen), without: name },
+    snapshot: { of: amongMembers(session, name, observed), without: name },
     editInventory: async (keep) => ({ cluster: moved((await editMoves(session, moves, () => keep())).cluster, moves) }),
     run: async (edited, about) =>
-      replaceAndDisarm(edited, options, await replacementStages(record), { name, seen, about }),
+      replaceAndDisarm(edited, options, await replacementStages(record), { name, observed, about }),
     report: async (edited) => {
-      warnOfOldHost(edited, moves, seen)
+      warnOfOldHost(edited, moves, observed)
       reportEndpoints(emit, edited.cluster)
     },
   }
@@ -107,12 +107,12 @@ function newRecord(
   session: Session,
   options: ReplaceOptions,
   name: string,
-  { seen, suspended }: Found,
+  { observed, suspended }: Found,
 ): OperationRecord {
   const { cluster } = session
   const node = nodeNamed(cluster, name)
-  if (memberList(seen) === undefined) refuse(session, withoutList(cluster, name, seen, 'replaced'))
-  const member = memberNamed(cluster, name, seen)
+  if (memberList(observed) === undefined) refuse(session, withoutList(cluster, name, observed, 'replaced'))
+  const member = memberNamed(cluster, name, observed)
   if (member === undefined)
     throw refusedError({
       message: `etcd has no member ${name}`,
@@ -128,16 +128,16 @@ async function problemsOf(
   session: Session,
   name: string,
   moves: readonly Move[],
-  { seen, suspended }: { seen: ObservedState; suspended: OperationRecord | undefined },
+  { observed, suspended }: { observed: ObservedState; suspended: OperationRecord | undefined },
 ): Promise<Problem[]> {
   const { cluster } = session
   const refused = await firstProblems([
-    () => checkQuorumToReplace(cluster, name, seen),
-    () => checkMoves(cluster, moves, seen),
+    () => checkQuorumToReplace(cluster, name, observed),
+    () => checkMoves(cluster, moves, observed),
   ])
   if (refused.length > 0) return refused
   if (moves.length > 0) await refuseUnsayable(cluster, moves)
-  const among = amongMembers({ ...session, cluster: moved(cluster, moves) }, name, seen)
+  const among = amongMembers({ ...session, cluster: moved(cluster, moves) }, name, observed)
   await refuseEarly(among, undefined, { joins: name, operation: suspended?.name ?? operationName })
   return []
 }
@@ -164,10 +164,10 @@ function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
 export function warnOfOldHost(
   { cluster, emit }: Pick<Session, 'cluster' | 'emit'>,
   [move]: readonly Move[],
-  seen: ObservedState,
+  observed: ObservedState,
 ): void {
   if (move === undefined) return
-  const own = reached(seen, move.node)?.addresses ?? []
+  const own = reached(observed, move.node)?.addresses ?? []
   if (own.some(({ address }) => address === move.from.peer.address)) return
   emit({
     type: 'warning',

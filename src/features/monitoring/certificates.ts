@@ -13,17 +13,17 @@ import type { TlsFiles } from './scrape.ts'
 
 /** Writes what Prometheus needs for https into `out`, and returns the paths that these files have in `dir`. */
 export async function writeCertificates(session: LocalSession, out: string, dir: string): Promise<TlsFiles> {
-  const { cluster, tell } = session
+  const { cluster, printNote } = session
   const delivery = cluster.deliveries?.find(({ client }) => client === name)
   if (delivery !== undefined) {
-    tell(`etcd-deploy up delivers the certificate of ${name} to ${delivery.directory}`)
+    printNote(`etcd-deploy up delivers the certificate of ${name} to ${delivery.directory}`)
     return filesIn(delivery.directory)
   }
   const store = needStore(session)
   if (cluster.tls.mode === 'server') {
     await confirmOverwrite(session, store, out, name)
     await writeFiles([{ path: join(out, 'ca.crt'), content: bundleOf(store.trust().client), mode: 0o644 }])
-    tell(`${out}: ca.crt`)
+    printNote(`${out}: ca.crt`)
     return { ca_file: join(dir, 'ca.crt') }
   }
   if (isClientRevoked(store, { name, kind: 'client' }))
@@ -36,12 +36,12 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
   else {
     await confirmOverwrite(session, store, out, name)
     await writeClientFiles(store, leaf, out)
-    tell(`${out}: ca.crt, ${name}.crt and ${name}.key`)
+    printNote(`${out}: ca.crt, ${name}.crt and ${name}.key`)
   }
-  tell(
+  printNote(
     `${name}.key also gives access to the data; to scrape without it, set 'listen-metrics-urls': 'http://0.0.0.0:2381'`,
   )
-  tell(`to renew the certificate on its machine automatically, set tls.clients.${name}.deliver`)
+  printNote(`to renew the certificate on its machine automatically, set tls.clients.${name}.deliver`)
   return filesIn(dir)
 }
 

@@ -22,7 +22,7 @@ export interface MonitoringOptions extends CommonOptions {
 
 export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
   return withLocalSession(options, async (session) => {
-    const { cluster, tell } = session
+    const { cluster, printNote } = session
     const out = resolve(options.out)
     const dir = options.dir ?? out
     const mark = `Written by etcd-deploy monitoring for cluster ${cluster.name}; the next run replaces it.`
@@ -39,11 +39,11 @@ export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
       [names.dashboard]: `${JSON.stringify({ description: mark, ...dashboardOf(cluster) }, undefined, 2)}\n`,
     })
     await writeFiles(files.map(([name, content]) => ({ path: join(out, name), content, mode: 0o644 })))
-    tell(`${out}: ${Object.values(names).join(', ')}`)
-    tell(`Prometheus scrapes ${targets.map(({ scheme, address }) => `${scheme}://${address}`).join(', ')}`)
-    if (cluster.backup === undefined) tell('the inventory sets no backup, so no alert watches backups')
-    tell(`next: add the entries of ${names.scrape} to prometheus.yml, and let its user read ${dir}`)
-    tell('next: for alarms and certificates, run etcd-deploy status --metrics from cron (docs/monitoring.md)')
+    printNote(`${out}: ${Object.values(names).join(', ')}`)
+    printNote(`Prometheus scrapes ${targets.map(({ scheme, address }) => `${scheme}://${address}`).join(', ')}`)
+    if (cluster.backup === undefined) printNote('the inventory sets no backup, so no alert watches backups')
+    printNote(`next: add the entries of ${names.scrape} to prometheus.yml, and let its user read ${dir}`)
+    printNote('next: for alarms and certificates, run etcd-deploy status --metrics from cron (docs/monitoring.md)')
     return exitCode.done
   })
 }

@@ -9,8 +9,8 @@ import { reachedHosts, type ObservedState, type ReachedHost } from '../../observ
 import { checkSameMembers, namesOf, startOver, type Restoration } from '../backups/api.ts'
 
 /** No flag overrides this check: a second cluster beside a working one would split the writes of the clients. */
-export function checkNoLeader({ service }: Cluster, seen: ObservedState): Problem[] {
-  const hosts = reachedHosts(seen)
+export function checkNoLeader({ service }: Cluster, observed: ObservedState): Problem[] {
+  const hosts = reachedHosts(observed)
   const led = hosts.filter(
     ([, on]) => isHealthy(on) || (on.etcd?.status?.leader !== undefined && !on.etcd.status.isLearner),
   )
@@ -44,12 +44,12 @@ export function checkNoLeader({ service }: Cluster, seen: ObservedState): Proble
 }
 
 /** A majority that can run has every acknowledged write, so a repair loses nothing. `total`: the number of members of the old cluster. */
-export function checkQuorumIsLost(cluster: Cluster, total: number, seen: ObservedState): Problem[] {
-  const able = reachedHosts(seen)
+export function checkQuorumIsLost(cluster: Cluster, total: number, observed: ObservedState): Problem[] {
+  const able = reachedHosts(observed)
     .filter(([name, on]) => hasWholeMember(clusterOn(cluster, name), on) && !crashes(on))
     .map(([name]) => name)
-    .filter((name) => memberOfNode(cluster, name, seen)?.isLearner !== true)
-  const voters = total - (memberList(seen) ?? []).filter(({ isLearner }) => isLearner).length
+    .filter((name) => memberOfNode(cluster, name, observed)?.isLearner !== true)
+  const voters = total - (memberList(observed) ?? []).filter(({ isLearner }) => isLearner).length
   if (able.length < quorumOf(voters)) return []
   return refusal({
     message: 'enough members have their data, so the cluster can get its quorum back without losing a write',
@@ -82,8 +82,8 @@ export function checkHostsAreLeft({ nodes }: Cluster, gone: readonly Node[]): Pr
 }
 
 /** `recover` has stopped the survivors. One that is ready again has found a quorum, and may have newer writes than the chosen data. */
-export function checkStillStopped(seen: ObservedState, survivors: readonly string[]): Problem[] {
-  return reachedHosts(seen)
+export function checkStillStopped(observed: ObservedState, survivors: readonly string[]): Problem[] {
+  return reachedHosts(observed)
     .filter(([name, { unit }]) => survivors.includes(name) && unit.active === 'active')
     .flatMap(([name]) =>
       refusalOn(name, {

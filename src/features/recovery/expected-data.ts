@@ -8,7 +8,7 @@ import { readable, type Found } from './sources.ts'
 /** Describes the data that `recover` will restore, as far as this is possible before the survivors are stopped. */
 export async function expectedData(
   session: Session,
-  seen: ObservedState,
+  observed: ObservedState,
   sources: readonly Found[],
   from: string | undefined,
 ): Promise<SnapshotFacts> {
@@ -18,7 +18,7 @@ export async function expectedData(
   const survivors = usable.filter(({ kind }) => kind === 'survivor').map(({ name }) => name)
   const [first] = usable
   if (survivors.length === 0 && first !== undefined) return readable(session, first)
-  const hosts = survivors.flatMap((name) => reached(seen, name) ?? [])
+  const hosts = survivors.flatMap((name) => reached(observed, name) ?? [])
   const versions = hosts.flatMap((on) => on.etcd?.status?.version ?? pushedVersion(session.cluster, on) ?? [])
   return {
     ...(await largestDatabase(session, survivors)),

@@ -50,8 +50,8 @@ import { operationName } from './operation-name.ts'
 export async function planRecovery(whole: Session, options: RecoverOptions, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)
   const store = await whole.state.openPki()
-  const now = situationOf(whole, found, store, presentClusterId(whole.cluster, found.seen, store))
-  const { session, seen, clusterId, survivors, earlier, settled, hasEnded } = now
+  const now = situationOf(whole, found, store, presentClusterId(whole.cluster, found.observed, store))
+  const { session, observed, clusterId, survivors, earlier, settled, hasEnded } = now
   if (store === undefined || clusterId === undefined) throw nothingToRecover(whole, options, now)
   const { cluster, emit } = session
   warnOfCount(session, now.gone)
@@ -68,9 +68,9 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
       if (settled !== undefined)
         return firstProblems([
           () => checkSameRecovery(whole.cluster, settled, { from, hasEnded, left: cluster.nodes.length }),
-          () => checkGone(whole, found.seen, now, named),
+          () => checkGone(whole, found.observed, now, named),
         ])
-      const problems = await checkBeginning(whole, found.seen, { ...now, clusterId }, named)
+      const problems = await checkBeginning(whole, found.observed, { ...now, clusterId }, named)
       if (earlier !== undefined && problems.some(({ warning }) => warning !== true))
         emit({
           type: 'warning',
@@ -85,14 +85,14 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
         await confirmGone(now, named, finish)
         return rescueWrites(now)
       }
-      const search = { seen, clusterId, from, command, skipHashCheck }
+      const search = { observed, clusterId, from, command, skipHashCheck }
       const sources = await findSources(session, search)
       if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))
         throw noChoice('no host has data or a backup of this cluster', sources, command)
       for (const source of sources) emit({ type: 'note', message: `found ${sourceText(source)}` })
-      refuse(session, await checkRestore(session, await expectedData(session, seen, sources, from)))
+      refuse(session, await checkRestore(session, await expectedData(session, observed, sources, from)))
       warnOfReplaced(session, record)
-      warnOfV2Keys(session, seen)
+      warnOfV2Keys(session, observed)
       await confirmGone(now, named, finish)
       if (earlier === undefined) await confirmRecovery(now, from)
       await updateOlderPki(now)
@@ -102,7 +102,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
     ...withoutGoneNodes(whole, now),
     run: (_, about) =>
       formCluster(session, options, about, { moreProblems: (later) => checkStillStopped(later, survivors) }),
-    report: (_, outcome, { intent }) => reportRecovery(session, restorationOf(intent.operation), outcome.seen),
+    report: (_, outcome, { intent }) => reportRecovery(session, restorationOf(intent.operation), outcome.observed),
   }
 }
 
@@ -132,41 +132,41 @@ async function checkBeginning(
   now: Situation & { clusterId: string },
   named: readonly string[],
 ): Promise<Problem[]> {
-  const { session, seen, store, clusterId, gone, total } = now
+  const { session, observed, store, clusterId, gone, total } = now
   const { cluster } = session
   const problems = await firstProblems([
     () => checkNoLeader(whole.cluster, all),
     () => checkSilent(whole.cluster, all),
     () => checkHostsAreLeft(cluster, gone),
-    () => checkOldMembers(cluster, seen, clusterId),
-    () => checkDeletedData(cluster, seen),
-    () => checkQuorumIsLost(cluster, total, seen),
+    () => checkOldMembers(cluster, observed, clusterId),
+    () => checkDeletedData(cluster, observed),
+    () => checkQuorumIsLost(cluster, total, observed),
     () => checkGone(whole, all, now, named),
   ])
-  return problems.length > 0 ? [...problems, ...(await forgetStopped(whole))] : checkSameCa(cluster, seen, store)
+  return problems.length > 0 ? [...problems, ...(await forgetStopped(whole))] : checkSameCa(cluster, observed, store)
 }
 
 async function confirmRecovery(
-  { session: { cluster, ask }, seen }: Situation,
+  { session: { cluster, ask }, observed }: Situation,
   from: string | undefined,
 ): Promise<void> {
   const data = from === undefined ? 'the newest data' : `the data of ${from}`
-  const v2 = v2Sentence(v2KeysOf(seen))
+  const v2 = v2Sentence(v2KeysOf(observed))
   const question = `recover ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with ${data}. The last writes may be missing. Lost hosts leave the inventory. The old data is renamed, not deleted.${v2 === undefined ? '' : ` Also, ${v2}.`}`
   if (!(await ask.typed(question, cluster.name, '--yes'))) throw notConfirmed()
 }
 
-async function reportRecovery(session: Session, recorded: Restoration, seen: ObservedState): Promise<void> {
+async function reportRecovery(session: Session, recorded: Restoration, observed: ObservedState): Promise<void> {
   const { cluster, emit } = session
   const { label = '', revision = 0, file = '' } = recorded.source ?? {}
   reportNewCluster(session, recorded)
   emit({
     type: 'note',
-    message: `the new cluster has the data of ${label}${revisionsText(revision, seen)}; the snapshot is ${file}`,
+    message: `the new cluster has the data of ${label}${revisionsText(revision, observed)}; the snapshot is ${file}`,
   })
   emit({
     type: 'warning',
-    message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the lost members'} acknowledged may be missing${isRaised(revision, seen) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
+    message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the lost members'} acknowledged may be missing${isRaised(revision, observed) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
     next: [
       'give all clients the new endpoints, and restart those that watch (kube-apiserver, controllers, schedulers)',
     ],

@@ -35,7 +35,7 @@ import { chooseSource, sourceText, type Source } from './choose.ts'
 import { settleSurvivors } from './survivors.ts'
 
 export interface Search {
-  seen: ObservedState
+  observed: ObservedState
   clusterId: string
   from: string | undefined
   skipHashCheck: boolean
@@ -48,11 +48,11 @@ export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; snapsho
 /** Lists the survivors, the newest backups of this and the previous cluster, and the source that the user has named. Changes no host. */
 export async function findSources(
   session: Session,
-  { seen, clusterId, from, skipHashCheck }: Search,
+  { observed, clusterId, from, skipHashCheck }: Search,
 ): Promise<Found[]> {
   const { cluster } = session
-  const survivors = survivorsOf(cluster, seen).map((name): Found => {
-    const revision = reached(seen, name)?.etcd?.status?.revision
+  const survivors = survivorsOf(cluster, observed).map((name): Found => {
+    const revision = reached(observed, name)?.etcd?.status?.revision
     return { kind: 'survivor', name, label: name, revision: revision === undefined ? undefined : Number(revision) }
   })
   const all = cluster.backup === undefined ? [] : await readBackups(session)
@@ -89,9 +89,9 @@ export async function findSources(
 /** Stops the survivors, compares their data with the other sources, and brings the chosen data to the controller. */
 export async function takeNewest(whole: Session, found: readonly Found[], search: Search): Promise<DataFile> {
   const { emit } = whole
-  const { seen, clusterId, from, command } = search
+  const { observed, clusterId, from, command } = search
   return withLocks(whole, async (session) => {
-    const doubts = await settleSurvivors(session, seen)
+    const doubts = await settleSurvivors(session, observed)
     const copied = found
       .filter(({ kind, name }) => kind === 'survivor' && (from ?? name) === name)
       .map(({ name }) => name)

@@ -34,12 +34,12 @@ export async function settleSurvivors(session: Session, before: ObservedState): 
   })
   throwAll((await applyWave(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
   // The members that were started may have found a leader, and the network may have healed during the questions.
-  const seen = await observeHosts(session)
-  refuse(session, [...unreachableHosts(cluster, seen), ...checkNoLeader(cluster, seen)])
+  const observed = await observeHosts(session)
+  refuse(session, [...unreachableHosts(cluster, observed), ...checkNoLeader(cluster, observed)])
   for (const name of survivors)
-    if (reached(seen, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)
+    if (reached(observed, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)
       doubts.set(name, 'it reports the alarm CORRUPT')
-  await stopMembers(session, seen, starts.length === 0 ? 1 : 2)
+  await stopMembers(session, observed, starts.length === 0 ? 1 : 2)
   return doubts
 }
 

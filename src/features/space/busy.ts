@@ -12,8 +12,8 @@ export function busyProbe({ service }: Pick<Cluster, 'service'>): Probe {
 }
 
 /** Waits on every host that is busy, as a host saves the backup of another member. */
-export function waitsForBusy({ service }: Cluster, seen: ObservedState): EtcdChange[] {
-  return reachedHosts(seen).flatMap(([host, on]): EtcdChange[] => {
+export function waitsForBusy({ service }: Cluster, observed: ObservedState): EtcdChange[] {
+  return reachedHosts(observed).flatMap(([host, on]): EtcdChange[] => {
     const work = answerOf(on, 'busy')?.stdout.trim() ?? ''
     if (work === '') return []
     const what = `wait for the running ${work}`

@@ -9,8 +9,8 @@ import { databasesOf, type Database } from './databases.ts'
 import { defragTool } from './steps.ts'
 
 /** etcdctl would clear CORRUPT together with NOSPACE, and a compaction deletes revisions that may show which member is right. */
-export function checkNotCorrupt(seen: ObservedState): Problem[] {
-  if (!activeAlarms(seen).some(({ kind }) => kind === 'CORRUPT')) return []
+export function checkNotCorrupt(observed: ObservedState): Problem[] {
+  if (!activeAlarms(observed).some(({ kind }) => kind === 'CORRUPT')) return []
   return refusal({
     message: 'etcd has the alarm CORRUPT: the data of the members differs, so no space is reclaimed',
     tried: 'read the alarms of the cluster',
@@ -18,9 +18,9 @@ export function checkNotCorrupt(seen: ObservedState): Problem[] {
   })
 }
 
-export function checkHasQuorum(cluster: Cluster, seen: ObservedState): Problem[] {
-  if (hasQuorum(cluster, seen)) return []
-  const isAnothers = reachedHosts(seen).some(([, { formed, others }]) => formed === undefined && others.length > 0)
+export function checkHasQuorum(cluster: Cluster, observed: ObservedState): Problem[] {
+  if (hasQuorum(cluster, observed)) return []
+  const isAnothers = reachedHosts(observed).some(([, { formed, others }]) => formed === undefined && others.length > 0)
   return refusal({
     message: 'too few members are healthy to reclaim space',
     tried: 'count the healthy members',
@@ -34,9 +34,9 @@ export function checkHasQuorum(cluster: Cluster, seen: ObservedState): Problem[]
  * A defragmentation writes a second copy of the data, and etcd needs room for two more files of its log. `inUseBytes`: the least that a
  * compaction may leave.
  */
-export function checkDefrag(cluster: Cluster, name: NodeName, seen: ObservedState, inUseBytes?: number): Problem[] {
-  const on = reached(seen, name)
-  const database = databasesOf(seen).find((each) => each.name === name)
+export function checkDefrag(cluster: Cluster, name: NodeName, observed: ObservedState, inUseBytes?: number): Problem[] {
+  const on = reached(observed, name)
+  const database = databasesOf(observed).find((each) => each.name === name)
   if (on === undefined || database === undefined) return []
   const tool = defragTool(cluster, database.version)
   if (!on.files.has(tool))

@@ -24,21 +24,24 @@ export async function space(options: SpaceOptions): Promise<ExitCode> {
   if (options.reclaim === true) return (await import('./reclaim.ts')).reclaim(options)
   return withSession({ command: 'space', stdout: 'answer' }, options, async (session) => {
     const found = await readSpace(session, options)
-    const look = { colors: await colorsOf('stdout'), ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }) }
-    session.answer(`${options.json === true ? JSON.stringify(found) : spaceText(found, look)}\n`)
+    const style = {
+      colors: await colorsOf('stdout'),
+      ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }),
+    }
+    session.answer(`${options.json === true ? JSON.stringify(found) : spaceText(found, style)}\n`)
     return found.outOfSpace || found.silent.length > 0 ? exitCode.failed : exitCode.done
   })
 }
 
 async function readSpace(session: Session, { keys }: SpaceOptions): Promise<SpaceJson> {
-  const { cluster, seen } = await observeMembers(session)
+  const { cluster, observed } = await observeMembers(session)
   const [databases, compactedBy, allBackups = []] = await Promise.all([
-    withPartInUse(session, databasesOf(seen)),
-    observeCompactor({ ...session, cluster }, seen),
+    withPartInUse(session, databasesOf(observed)),
+    observeCompactor({ ...session, cluster }, observed),
     cluster.backup && readBackups(session),
   ])
   refuse(session, leftOutProblems(cluster, databases))
-  const ids = reachedHosts(seen).map(([, { etcd, formed }]) => etcd?.clusterId ?? formed?.clusterId)
+  const ids = reachedHosts(observed).map(([, { etcd, formed }]) => etcd?.clusterId ?? formed?.clusterId)
   const backups = allBackups.filter(({ clusterId }) => ids.includes(clusterId))
   const growth = growthPerDay(backups, Date.now())
   const names = cluster.nodes.map(({ name }) => name)
@@ -57,7 +60,7 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
         fragmented: defragPays(database),
       })),
     silent: names.filter((name) => databases.every((each) => each.name !== name)),
-    outOfSpace: isOutOfSpace(seen),
+    outOfSpace: isOutOfSpace(observed),
     compactedBy,
     keys: keys === true ? await (await import('./keys.ts')).largestPrefixes(session, backups[0], databases) : null,
   }

@@ -19,8 +19,8 @@ export interface Database {
 }
 
 /** The databases of all members that answer, the leader's last. */
-export function databasesOf(seen: ObservedState): Database[] {
-  return reachedHosts(seen)
+export function databasesOf(observed: ObservedState): Database[] {
+  return reachedHosts(observed)
     .toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))
     .flatMap(([name, { etcd, process }]) => {
       if (etcd?.status === undefined) return []
@@ -33,12 +33,12 @@ export function databasesOf(seen: ObservedState): Database[] {
 }
 
 /** A member that is not healthy may have missed the compaction, and would not return from a restart. */
-export function healthyDatabases(seen: ObservedState): Database[] {
-  return databasesOf(seen).filter(({ name }) => isHealthy(reached(seen, name)))
+export function healthyDatabases(observed: ObservedState): Database[] {
+  return databasesOf(observed).filter(({ name }) => isHealthy(reached(observed, name)))
 }
 
-export function isOutOfSpace(seen: ObservedState): boolean {
-  return activeAlarms(seen).some(({ kind }) => kind === 'NOSPACE')
+export function isOutOfSpace(observed: ObservedState): boolean {
+  return activeAlarms(observed).some(({ kind }) => kind === 'NOSPACE')
 }
 
 /** So little of the quota is left that the alarm would soon return. */

@@ -15,8 +15,8 @@ export async function offerLargerQuota(session: Session, full: readonly Database
   const { cluster, ask } = session
   const hasRoom = ({ nodes }: Cluster): boolean =>
     full.every((database) => {
-      const wanted = nodes.find(({ name }) => name === database.name)?.settings[setting]
-      const quotaBytes = quotaOf(wanted) ?? 0
+      const desired = nodes.find(({ name }) => name === database.name)?.settings[setting]
+      const quotaBytes = quotaOf(desired) ?? 0
       return quotaBytes > database.quotaBytes && !isFull({ ...database, quotaBytes })
     })
   const larger = largerQuota(full)

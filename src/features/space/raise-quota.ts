@@ -18,11 +18,11 @@ export const raiseQuota: EtcdStep = restartStep({
 
 export const raiseQuotaOfStopped: EtcdStep = {
   name: 'larger quota for stopped members',
-  next: ({ cluster, members }, seen) =>
-    reachedHosts(seen).flatMap(([host, on]) => {
+  next: ({ cluster, members }, observed) =>
+    reachedHosts(observed).flatMap(([host, on]) => {
       const member = members.get(host)
       if (member === undefined || on.process !== undefined || !isTooLow(cluster, member, on)) return []
-      return [putFiles(seen, host, 'write the larger quota', [envWithQuota(member, on)])]
+      return [putFiles(observed, host, 'write the larger quota', [envWithQuota(member, on)])]
     }),
 }
 
@@ -33,12 +33,12 @@ function isTooLow(cluster: Cluster, { environment }: DesiredMember, on: ReachedH
 }
 
 /** Prefers the file that `up` would write, if nothing else differs. */
-function envWithQuota({ envOnceFormed: wanted, environment }: DesiredMember, on: ReachedHost): DesiredFile {
-  const { path, mode, owner, group, content } = wanted
+function envWithQuota({ envOnceFormed: desired, environment }: DesiredMember, on: ReachedHost): DesiredFile {
+  const { path, mode, owner, group, content } = desired
   const others = (on.files.get(path)?.text ?? '').replaceAll(new RegExp(`^${variable}=.*\n`, 'gm'), '')
   const text = environment[variable] === undefined ? others : `${others}${variable}=${environment[variable]}\n`
   const desiredText = content.kind === 'bytes' ? Buffer.from(content.bytes).toString() : ''
   return isDeepStrictEqual(envValues(text), envValues(desiredText))
-    ? wanted
+    ? desired
     : textFile(path, text, { mode, owner, group })
 }

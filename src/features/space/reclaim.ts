@@ -43,7 +43,7 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     if (!compacts)
       emit({ type: 'note', message: `${compactor} compacts the history by itself, so this command keeps it` })
     const revision = compacts ? await askToCompact(run) : undefined
-    let seen = await onRunning(run, {
+    let observed = await onRunning(run, {
       'old revisions are deleted': revision === undefined ? [] : [awaitStarting, compact(revision, finished)],
       'members are defragmented': [awaitStarting, defragment(cluster, finished)],
     })
@@ -51,12 +51,13 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
       if (!defragsIn(finished).some((each) => each.name === name && each.way === 'stopped'))
         session.restarted.delete(name)
     // A larger quota is no answer to free space, but the writes must not wait for a member that has room.
-    failIfFragmented(healthyDatabases(seen).filter(isFull), finished)
-    if (isOutOfSpace(seen)) seen = await clearAlarm(run, seen)
-    const large = startable(run).filter((name) => wouldRaiseAlarm(cluster, name, seen))
-    seen = (await onStopped(run, large, { 'stopped members are defragmented': [shrinkStopped(finished)] })) ?? seen
-    failIfFragmented(healthyDatabases(seen), finished)
-    report(session, { before, seen, compactor, finished })
+    failIfFragmented(healthyDatabases(observed).filter(isFull), finished)
+    if (isOutOfSpace(observed)) observed = await clearAlarm(run, observed)
+    const large = startable(run).filter((name) => wouldRaiseAlarm(cluster, name, observed))
+    observed =
+      (await onStopped(run, large, { 'stopped members are defragmented': [shrinkStopped(finished)] })) ?? observed
+    failIfFragmented(healthyDatabases(observed), finished)
+    report(session, { before, observed, compactor, finished })
     return exitCode.done
   })
 }
@@ -75,10 +76,10 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
 }
 
 /** These operations may be paused for long, or cannot be finished while an alarm is active. Restarts do not disturb them. */
-async function besideOperation(session: Session, seen: ObservedState): Promise<ClusterChange> {
-  const unfinished = await recordedOperation(session.state, seen)
+async function besideOperation(session: Session, observed: ObservedState): Promise<ClusterChange> {
+  const unfinished = await recordedOperation(session.state, observed)
   const beside = unfinished && (await certificatesBeside(unfinished))
-  refuse(session, checkUnfinished(unfinished, beside?.operation, seen))
+  refuse(session, checkUnfinished(unfinished, beside?.operation, observed))
   return { ...beside, may: 'restart', isCertain: true, withoutUnreachable: true }
 }
 
@@ -90,12 +91,12 @@ function startable({ before, change }: Reclaiming): string[] {
 
 async function askToCompact(run: Reclaiming): Promise<bigint> {
   const { emit, ask } = run.session
-  const seen = run.before
+  const observed = run.before
   const stopped = startable(run).join(', ')
   const start = `if the stopped member on ${stopped} would raise the alarm NOSPACE later, it runs for a moment, without clients, to be compacted too`
   if (stopped !== '') emit({ type: 'warning', message: start })
   const also = stopped === '' ? '' : `, and start ${stopped} for a moment if needed`
-  const revisions = reachedHosts(seen).flatMap(([, { etcd }]) => etcd?.status?.revision ?? [])
+  const revisions = reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.revision ?? [])
   const revision = revisions.reduce((highest, each) => (each > highest ? each : highest), 1n)
   const message = `the compaction deletes old values of keys before revision ${revision}; slow watchers must then read everything again`
   emit({ type: 'warning', message })
@@ -117,12 +118,12 @@ function failIfFragmented(databases: readonly Database[], finished: Finished): v
   })
 }
 
-async function clearAlarm(run: Reclaiming, seen: ObservedState): Promise<ObservedState> {
-  const cluster = await withLargerQuota(run.session, healthyDatabases(seen).filter(isTight))
+async function clearAlarm(run: Reclaiming, observed: ObservedState): Promise<ObservedState> {
+  const cluster = await withLargerQuota(run.session, healthyDatabases(observed).filter(isTight))
   const now = cluster === undefined ? run : { ...run, session: { ...run.session, cluster } }
   if (cluster !== undefined) {
     await onRunning(now, { 'members have the larger quota': [awaitStarting, raiseQuota] })
-    const stopped = reachedHosts(seen).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
+    const stopped = reachedHosts(observed).flatMap(([name, on]) => (isStopped(on) ? [name] : []))
     await onStopped(now, stopped, { 'stopped members have the larger quota': [raiseQuotaOfStopped] })
   }
   const after = await onRunning(now, { 'the alarm is cleared': [disarm] })
@@ -150,13 +151,13 @@ function report(
   session: Session,
   {
     before,
-    seen,
+    observed,
     compactor,
     finished,
-  }: { before: ObservedState; seen: ObservedState; compactor: Compactor; finished: Finished },
+  }: { before: ObservedState; observed: ObservedState; compactor: Compactor; finished: Finished },
 ): void {
   const { cluster, emit } = session
-  const databases = healthyDatabases(seen).toSorted((a, b) => a.name.localeCompare(b.name))
+  const databases = healthyDatabases(observed).toSorted((a, b) => a.name.localeCompare(b.name))
   for (const { name, sizeBytes } of databases) {
     const was = healthyDatabases(before).find((each) => each.name === name)?.sizeBytes ?? sizeBytes
     const result = was > sizeBytes ? `was ${bytesText(was)}` : 'too little of it is free to gain space'
@@ -164,7 +165,7 @@ function report(
   }
   const stopped = finished.flatMap(({ host, what }) => (what === catchUpName ? [{ name: host }] : []))
   for (const { name } of stopped) {
-    const size = bytesText(reached(seen, name)?.storedBytes ?? 0)
+    const size = bytesText(reached(observed, name)?.storedBytes ?? 0)
     emit({ type: 'note', message: `${name}: the database has ${size}, and the member stays stopped` })
   }
   if (isOutOfSpace(before)) emit({ type: 'note', message: 'the cluster accepts writes again' })

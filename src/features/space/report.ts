@@ -33,9 +33,9 @@ interface MemberSpace {
   fragmented: boolean
 }
 
-type Look = Parameters<typeof table>[2]
+type TableStyle = Parameters<typeof table>[2]
 
-export function spaceText(space: SpaceJson, look: Look): string {
+export function spaceText(space: SpaceJson, style: TableStyle): string {
   const rows = space.members.map(({ name, sizeBytes, inUseBytes, quotaBytes, growthBytesPerDay, fullOn }) => [
     name,
     bytesText(sizeBytes),
@@ -46,13 +46,13 @@ export function spaceText(space: SpaceJson, look: Look): string {
   ])
   const silent = space.silent.map((name) => [name, '–', '–', '–', '–', '–'])
   return [
-    table(columns('MEMBER', 'SIZE', 'IN USE', 'QUOTA', 'GROWTH PER DAY', 'FULL ON'), [...rows, ...silent], look),
-    ...(space.keys === null ? [] : [keysText(space.keys, look)]),
+    table(columns('MEMBER', 'SIZE', 'IN USE', 'QUOTA', 'GROWTH PER DAY', 'FULL ON'), [...rows, ...silent], style),
+    ...(space.keys === null ? [] : [keysText(space.keys, style)]),
     remarks(space).join('\n'),
   ].join('\n\n')
 }
 
-function keysText({ backup, revision, prefixes }: KeysJson, look: Look): string {
+function keysText({ backup, revision, prefixes }: KeysJson, style: TableStyle): string {
   const rows = prefixes.map(({ prefix, keys, revisions, sizeBytes }) => [
     prefix || '(others)',
     String(keys ?? '–'),
@@ -60,7 +60,7 @@ function keysText({ backup, revision, prefixes }: KeysJson, look: Look): string 
     bytesText(sizeBytes),
   ])
   const source = backup === null ? 'a new snapshot' : `the backup ${cleanLine(backup)}`
-  return `The largest prefixes in ${source}, at revision ${revision}:\n${table(columns('PREFIX', 'KEYS', 'REVISIONS', 'SIZE'), rows, look)}`
+  return `The largest prefixes in ${source}, at revision ${revision}:\n${table(columns('PREFIX', 'KEYS', 'REVISIONS', 'SIZE'), rows, style)}`
 }
 
 function remarks({ members, outOfSpace, compactedBy }: SpaceJson): string[] {

@@ -38,17 +38,17 @@ export async function onStopped(
   stepsByStage: StepsByStage,
 ): Promise<ObservedState | undefined> {
   const { emit, signal } = run.session
-  let seen: ObservedState | undefined
+  let observed: ObservedState | undefined
   for (const name of names) {
     try {
-      seen = await applyOn(run, [name], stepsByStage)
+      observed = await applyOn(run, [name], stepsByStage)
     } catch (error) {
       if (signal.aborted || !(error instanceof DeployError)) throw error
       const { message, answered, next } = error
       emit({ type: 'warning', host: name, message: answered ? `${message}: ${answered}` : message, next })
     }
   }
-  return seen
+  return observed
 }
 
 async function applyOn(
@@ -63,11 +63,11 @@ async function applyOn(
     steps.length === 0 ? [] : [{ name, steps, reached: () => false }],
   )
   const provider = await openProvider(session, run.change)
-  withPlaybook(provider, { stages, check: (_, seen) => checkNotCorrupt(seen) }, cluster)
+  withPlaybook(provider, { stages, check: (_, observed) => checkNotCorrupt(observed) }, cluster)
   const { guard } = provider
-  provider.guard = (next, want, seen) =>
-    defragsIn([next]).flatMap(({ name }) => checkDefrag(cluster, name, seen))[0] ?? guard(next, want, seen)
-  return (await converge(stages, provider, contextOf(session, run.options))).seen
+  provider.guard = (next, desired, observed) =>
+    defragsIn([next]).flatMap(({ name }) => checkDefrag(cluster, name, observed))[0] ?? guard(next, desired, observed)
+  return (await converge(stages, provider, contextOf(session, run.options))).observed
 }
 
 /** A member that keeps crashing has a process now and then. */

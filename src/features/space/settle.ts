@@ -17,10 +17,10 @@ import { busyProbe, waitsForBusy } from './busy.ts'
  */
 export async function observeSettled(session: Session): Promise<ObservedState> {
   for (let readingsLeft = 8; ; readingsLeft--) {
-    const seen = await observeHosts(session, [(cluster) => ownProbe(busyProbe(cluster))])
-    const waits = waitsForBusy(session.cluster, seen)
-    const isSettled = waits.length === 0 && reachedHosts(seen).every(([, on]) => isHealthy(on) || !runs(on))
-    if (isSettled || readingsLeft === 0) return seen
+    const observed = await observeHosts(session, [(cluster) => ownProbe(busyProbe(cluster))])
+    const waits = waitsForBusy(session.cluster, observed)
+    const isSettled = waits.length === 0 && reachedHosts(observed).every(([, on]) => isHealthy(on) || !runs(on))
+    if (isSettled || readingsLeft === 0) return observed
     await (waits.length > 0 ? applyLocked(session, waits) : sleep(1000, undefined, { signal: session.signal }))
   }
 }

@@ -25,15 +25,15 @@ export type Finished = readonly Pick<EtcdChange, 'host' | 'what'>[]
 /** Waits for members that are starting, as after an interrupted run. A member that the user has stopped stays so. */
 export const awaitStarting: EtcdStep = {
   ...start,
-  next: (want, seen) => start.next(want, seen).filter(({ waits }) => waits === true),
+  next: (desired, observed) => start.next(desired, observed).filter(({ waits }) => waits === true),
 }
 
 export function compact(revision: bigint, finished: Finished): EtcdStep {
   const what = 'compact the history'
   return {
     name: 'compact',
-    next: ({ cluster }, seen) =>
-      healthyNodes(cluster, seen)
+    next: ({ cluster }, observed) =>
+      healthyNodes(cluster, observed)
         .filter(({ name }) => !finished.some((each) => each.host === name && each.what === what))
         .map((node) => ({
           ...longChange(node),
@@ -41,7 +41,7 @@ export function compact(revision: bigint, finished: Finished): EtcdStep {
           why: `up to revision ${revision}`,
           script: {
             text: scripts.compact,
-            args: [...memberAccess(cluster, node), String(revision), markFor(cluster, seen)],
+            args: [...memberAccess(cluster, node), String(revision), markFor(cluster, observed)],
           },
         })),
   }
@@ -52,13 +52,13 @@ export function defragment(cluster: Cluster, finished: Finished): EtcdStep {
     name: 'defragment',
     barrier: true,
     probe: busyProbe(cluster),
-    next: (_, seen) => {
-      const canSpareVoter = failuresSurvived(voters(cluster, seen)) > 0
-      const next = nextDefrag(healthyDatabases(seen), defragsIn(finished), { canSpareVoter })
+    next: (_, observed) => {
+      const canSpareVoter = failuresSurvived(voters(cluster, observed)) > 0
+      const next = nextDefrag(healthyDatabases(observed), defragsIn(finished), { canSpareVoter })
       const node = cluster.nodes.find(({ name }) => name === next?.name)
       if (next === undefined || node === undefined) return []
-      const waits = waitsForBusy(cluster, seen)
-      return waits.length > 0 ? waits : [defragChange(cluster, node, next, seen)]
+      const waits = waitsForBusy(cluster, observed)
+      return waits.length > 0 ? waits : [defragChange(cluster, node, next, observed)]
     },
   }
 }
@@ -67,19 +67,19 @@ export function defragment(cluster: Cluster, finished: Finished): EtcdStep {
 export function shrinkStopped(finished: Finished): EtcdStep {
   return {
     name: 'stopped members',
-    next: ({ cluster }, seen) =>
+    next: ({ cluster }, observed) =>
       cluster.nodes
         .filter(({ name }) => !finished.some(({ host, what }) => host === name && what === catchUpName))
-        .filter(({ name }) => wouldRaiseAlarm(cluster, name, seen))
-        .map((node) => catchUp(cluster, node, seen, 'it has missed the compaction')),
+        .filter(({ name }) => wouldRaiseAlarm(cluster, name, observed))
+        .map((node) => catchUp(cluster, node, observed, 'it has missed the compaction')),
   }
 }
 
 export const disarm: EtcdStep = {
   name: 'disarm',
-  next: ({ cluster }, seen) => {
-    const [node] = healthyNodes(cluster, seen)
-    if (node === undefined || !isOutOfSpace(seen) || healthyDatabases(seen).some(isFull)) return []
+  next: ({ cluster }, observed) => {
+    const [node] = healthyNodes(cluster, observed)
+    if (node === undefined || !isOutOfSpace(observed) || healthyDatabases(observed).some(isFull)) return []
     const script = { text: scripts.disarm, args: memberAccess(cluster, node) }
     return [
       {
@@ -100,11 +100,11 @@ export const disarm: EtcdStep = {
   },
 }
 
-function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, seen: ObservedState): EtcdChange {
+function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, observed: ObservedState): EtcdChange {
   const { name, version, sizeBytes, inUseBytes, way } = defrag
   const { paths, service } = clusterOn(cluster, node)
-  const on = reached(seen, name)
-  const transferee = on !== undefined && isLeader(on) ? (transfereeFor(seen, name) ?? '') : ''
+  const on = reached(observed, name)
+  const transferee = on !== undefined && isLeader(on) ? (transfereeFor(observed, name) ?? '') : ''
   const offline = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
   return {
     ...longChange(node),
@@ -113,7 +113,7 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, s
     takesDown: name,
     script: { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
     stateOf: memberState,
-    explain: memberFailure(cluster, node, defragNames[way], hasQuorum(cluster, seen)),
+    explain: memberFailure(cluster, node, defragNames[way], hasQuorum(cluster, observed)),
   }
 }
 
@@ -133,17 +133,17 @@ const defragNames = { stopped: 'stop and defragment the member', serving: 'defra
 
 /** The sizes after these changes cannot be predicted. */
 function longChange({ name, timeouts }: Node): Pick<EtcdChange, 'host' | 'timeoutMs' | 'predict'> {
-  return { host: name, timeoutMs: 3_600_000 + 2 * timeouts.startMs, predict: (seen) => seen }
+  return { host: name, timeoutMs: 3_600_000 + 2 * timeouts.startMs, predict: (observed) => observed }
 }
 
 /** Empty if a member that repeats the writes up to now stays well below the quota. */
-function markFor(cluster: Cluster, seen: ObservedState): string {
-  const isLarge = healthyDatabases(seen).some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
-  return isLarge || isOutOfSpace(seen) ? reclaimedMark(cluster) : ''
+function markFor(cluster: Cluster, observed: ObservedState): string {
+  const isLarge = healthyDatabases(observed).some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
+  return isLarge || isOutOfSpace(observed) ? reclaimedMark(cluster) : ''
 }
 
-function healthyNodes({ nodes }: Cluster, seen: ObservedState): Node[] {
-  return nodes.filter(({ name }) => isHealthy(reached(seen, name)))
+function healthyNodes({ nodes }: Cluster, observed: ObservedState): Node[] {
+  return nodes.filter(({ name }) => isHealthy(reached(observed, name)))
 }
 
 const scripts = {

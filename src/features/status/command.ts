@@ -14,13 +14,13 @@ export function status(options: StatusOptions): Promise<ExitCode> {
       readMachines(machineContext({ ...session, options, command: 'status' })),
     )
     const sections = await loadSections()
-    const seen = statusOf(await deepened(session, options, reading), sections)
+    const observed = statusOf(await deepened(session, options, reading), sections)
     const { stdout } = process
-    if (options.json === true) session.answer(`${JSON.stringify(seen)}\n`)
+    if (options.json === true) session.answer(`${JSON.stringify(observed)}\n`)
     else {
       const colors = await colorsOf('stdout')
-      session.answer(`${statusText(seen, { colors, columns: stdout.columns ?? 100 }, sections)}\n`)
+      session.answer(`${statusText(observed, { colors, columns: stdout.columns ?? 100 }, sections)}\n`)
     }
-    return seen.exitCode
+    return observed.exitCode
   })
 }

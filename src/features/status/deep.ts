@@ -15,6 +15,6 @@ export async function deepened(
   if (deep !== true) return reading
   const { readHashes } = await import('../../observe/integrity/read-hashes.ts')
   const { compareHashes } = await import('../../observe/integrity/compare-hashes.ts')
-  const { cluster, seen } = reading
-  return { ...reading, integrity: compareHashes(await readHashes({ ...context, cluster }, seen)) }
+  const { cluster, observed } = reading
+  return { ...reading, integrity: compareHashes(await readHashes({ ...context, cluster }, observed)) }
 }

@@ -24,32 +24,32 @@ interface DriftContext {
 
 export async function observeDrift(
   { provider, stages, hasPki, target }: DriftContext,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<ObservedDrift> {
-  if (reachedHosts(seen).length === 0) return { kind: 'not-seen', why: 'no host could be read' }
-  let want: DesiredState | undefined
+  if (reachedHosts(observed).length === 0) return { kind: 'not-seen', why: 'no host could be read' }
+  let desired: DesiredState | undefined
   try {
-    want = await provider.prepare(seen, { purpose: 'plan', ...(target === undefined ? {} : { target }) })
+    desired = await provider.prepare(observed, { purpose: 'plan', ...(target === undefined ? {} : { target }) })
   } catch (error) {
     const problems = problemsOf(error)
     // Without pki/, the desired certificates are unknown.
     if (!hasPki) return { kind: 'not-seen', why: problems[0]?.message ?? '' }
     return { kind: 'seen', changes: [], refused: problems }
   }
-  if (want === undefined) return { kind: 'not-seen', why: 'the desired state could not be computed' }
-  const found = [...provider.check(seen), ...provider.checkDesired(want, seen)]
+  if (desired === undefined) return { kind: 'not-seen', why: 'the desired state could not be computed' }
+  const found = [...provider.check(observed), ...provider.checkDesired(desired, observed)]
   const refused = found
-    .filter(({ warning, error }) => warning === undefined && isReached(seen, error))
+    .filter(({ warning, error }) => warning === undefined && isReached(observed, error))
     .map(({ error }) => error)
   if (refused.length > 0) return { kind: 'seen', changes: [], refused }
-  const changes = stages.flatMap((stage) => allWaves(stage, want, seen)).flat()
+  const changes = stages.flatMap((stage) => allWaves(stage, desired, observed)).flat()
   // A change that only waits for a member is no drift.
   return { kind: 'seen', refused: [], changes: changes.filter(({ waits }) => waits === undefined) }
 }
 
 /** Returns false for problems of unreachable hosts, which the status reports separately. */
-function isReached(seen: ObservedState, { host }: DeployError): boolean {
-  return host === undefined || seen.hosts.get(host)?.kind !== 'unreachable'
+function isReached(observed: ObservedState, { host }: DeployError): boolean {
+  return host === undefined || observed.hosts.get(host)?.kind !== 'unreachable'
 }
 
 function problemsOf(error: unknown): DeployError[] {
@@ -66,12 +66,16 @@ export interface OperationProgress {
 }
 
 /** Finds the current stage of an operation from the observed state. */
-export function standingOf({ stages }: KnownOperation, want: DesiredState, seen: ObservedState): OperationProgress {
-  const reached = stageAt(stages, want, seen)
+export function standingOf(
+  { stages }: KnownOperation,
+  desired: DesiredState,
+  observed: ObservedState,
+): OperationProgress {
+  const reached = stageAt(stages, desired, observed)
   const [before, at] = [stages[reached - 1], stages[reached]]
   const count = `of ${stages.length}`
   if (at === undefined) return { text: 'all stages are done', target: before?.target }
-  const isRunning = before === undefined || before.pause === undefined || at.begun?.(want, seen) === true
+  const isRunning = before === undefined || before.pause === undefined || at.begun?.(desired, observed) === true
   if (isRunning) return { text: `in stage ${reached + 1} ${count}: ${at.name}`, target: at.target }
   return { text: `stage ${reached} ${count} is done: ${before.name}; now ${before.pause}`, target: before.target }
 }

@@ -16,7 +16,7 @@ import type { StatusSection } from '../../session/status-section.ts'
 import { operationStatus } from './operation.ts'
 
 export function statusOf(reading: StatusReading, sections: readonly StatusSection[]): ClusterStatus {
-  const { cluster, seen, now } = reading
+  const { cluster, observed, now } = reading
   const readings = memberReadings(reading)
   const judged = readings.map((member) => ({
     member,
@@ -37,7 +37,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     cluster: cluster.name,
     time: now.toISOString(),
     clusterId: clusterId ?? null,
-    deployed: reachedHosts(seen).some(
+    deployed: reachedHosts(observed).some(
       ([host, on]) =>
         !hasForeignUnit(cluster, on) &&
         (on.formed !== undefined || on.unit.loaded || hasMemberData(clusterOn(cluster, host), on)),

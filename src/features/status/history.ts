@@ -5,12 +5,12 @@ import type { StatusReading } from './reading.ts'
 /** Recommends compaction if the history grows. It asks a member only if the metrics suggest so. */
 export async function historyWarnings(
   context: ObserveContext,
-  { seen, wire }: Pick<StatusReading, 'seen' | 'wire'>,
+  { observed, wire }: Pick<StatusReading, 'observed' | 'wire'>,
 ): Promise<StatusReading['warnings']> {
   const all = [...wire.values()].flatMap(({ metrics }) => (metrics.kind === 'read' ? [metrics.metrics] : []))
   if (all.length === 0 || !all.every((metrics) => historyGrows(metrics, Date.now()))) return []
   const { retentionAdvice, observeCompactor } = await import('../../observe/compactor.ts')
-  if ((await observeCompactor(context, seen).catch(() => 'unknown')) !== 'none') return []
+  if ((await observeCompactor(context, observed).catch(() => 'unknown')) !== 'none') return []
   const message = 'the history of the keys grows until it fills the quota, as neither etcd nor a client compacts it'
   return [{ host: undefined, message, next: [retentionAdvice, 'to free the space now: etcd-deploy space --reclaim'] }]
 }

@@ -36,11 +36,11 @@ export interface MemberReading {
 
 /** Returns the nodes of the inventory in their order, then the members that are not in the inventory. */
 export function memberReadings(reading: StatusReading): MemberReading[] {
-  const { cluster, seen } = reading
-  const matches = matchedMembers(cluster, seen)
+  const { cluster, observed } = reading
+  const matches = matchedMembers(cluster, observed)
   const taken = new Set<string>()
   const ofNodes = cluster.nodes.map((node) => {
-    const entry = memberOfNode(cluster, node.name, seen) ?? likely(node, matches ?? [], taken)
+    const entry = memberOfNode(cluster, node.name, observed) ?? likely(node, matches ?? [], taken)
     if (entry !== undefined) taken.add(entry.id)
     return memberReading(reading, { name: node.name, node, entry, listKnown: matches !== undefined })
   })
@@ -48,7 +48,7 @@ export function memberReadings(reading: StatusReading): MemberReading[] {
   return [
     ...ofNodes,
     ...others.map(({ member: entry }) =>
-      memberReading(reading, { name: nameOf(cluster, seen, entry), node: undefined, entry, listKnown: true }),
+      memberReading(reading, { name: nameOf(cluster, observed, entry), node: undefined, entry, listKnown: true }),
     ),
   ]
 }
@@ -61,26 +61,26 @@ function likely(node: Node, matches: readonly MemberMatch[], taken: ReadonlySet<
 }
 
 /** Returns the client URLs of members with unreachable hosts, so that another member can check them. */
-export function urlsToAsk(cluster: Cluster, seen: ObservedState): string[] {
-  const matches = matchedMembers(cluster, seen) ?? []
+export function urlsToAsk(cluster: Cluster, observed: ObservedState): string[] {
+  const matches = matchedMembers(cluster, observed) ?? []
   return matches.flatMap((match) => {
     const { member } = match
-    if (memberHost(cluster, nameOf(cluster, seen, member), seen) !== undefined) return []
+    if (memberHost(cluster, nameOf(cluster, observed, member), observed) !== undefined) return []
     return member.clientUrls[0] ?? (match.kind === 'matched' ? clientUrls(cluster, match.node)[0] : undefined) ?? []
   })
 }
 
 function memberReading(
-  { cluster, seen, wire, asked, journals, recordedVoters }: StatusReading,
+  { cluster, observed, wire, asked, journals, recordedVoters }: StatusReading,
   member: Pick<MemberReading, 'name' | 'node' | 'entry' | 'listKnown'>,
 ): MemberReading {
-  const found = member.node === undefined ? undefined : observedHost(cluster, member.node, seen)
+  const found = member.node === undefined ? undefined : observedHost(cluster, member.node, observed)
   const host = found?.kind === 'reached' ? found : undefined
   const answer = member.entry?.clientUrls.map((url) => asked?.others.get(url)).find((each) => each !== undefined)
   const status = host?.etcd?.status ?? answer?.status
   const onWire = wire.get(member.name)?.metrics
   const id = member.entry?.id ?? status?.memberId
-  const canBeReplaced = hasQuorum(cluster, seen)
+  const canBeReplaced = hasQuorum(cluster, observed)
   return {
     ...member,
     isNoMemberYet: recordedVoters?.includes(member.name) === false,
@@ -101,7 +101,7 @@ function memberReading(
 }
 
 /** Ignores the answer of a host if it comes from another member, which would otherwise count twice. */
-function observedHost(cluster: Cluster, { name }: Node, seen: ObservedState): ObservedHost | undefined {
-  const [problem] = targetProblems(cluster, seen, new Set([name]))
-  return problem === undefined ? seen.hosts.get(name) : { kind: 'unreachable', error: problem.error }
+function observedHost(cluster: Cluster, { name }: Node, observed: ObservedState): ObservedHost | undefined {
+  const [problem] = targetProblems(cluster, observed, new Set([name]))
+  return problem === undefined ? observed.hosts.get(name) : { kind: 'unreachable', error: problem.error }
 }

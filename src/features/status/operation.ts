@@ -6,11 +6,11 @@ import type { OperationStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'
 
 export function operationStatus(reading: StatusReading): OperationStatus | null {
-  const { seen, operation: local, progress, runBy } = reading
-  const operation = unfinishedOperation(seen, local)
+  const { observed, operation: local, progress, runBy } = reading
+  const operation = unfinishedOperation(observed, local)
   if (operation === undefined) return null
   const { name, finish, since, controller } = operation
-  const holders = reachedHosts(seen).filter(([, on]) => on.operation !== undefined)
+  const holders = reachedHosts(observed).filter(([, on]) => on.operation !== undefined)
   const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
   return {
     name,
@@ -27,10 +27,10 @@ export function operationStatus(reading: StatusReading): OperationStatus | null 
 /** An operation that forms a new cluster cannot be cancelled once the data of the old one is no longer in place. */
 export async function isTooLateToAbort({
   cluster,
-  seen,
+  observed,
   operation: local,
-}: Pick<StatusReading, 'cluster' | 'seen' | 'operation'>): Promise<boolean> {
-  const operation = unfinishedOperation(seen, local)
+}: Pick<StatusReading, 'cluster' | 'observed' | 'operation'>): Promise<boolean> {
+  const operation = unfinishedOperation(observed, local)
   if (operation === undefined || traitsOf(operation).formsNewCluster !== true) return false
-  return (await progressOf(cluster, operation, seen)).kind === 'changed'
+  return (await progressOf(cluster, operation, observed)).kind === 'changed'
 }

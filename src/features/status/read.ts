@@ -47,7 +47,7 @@ export async function readStatus(
   const { default: playbook } = await import('../../../playbooks/up.ts')
   const pki = await session.state.openPki().catch(() => undefined)
   const ended = endedMembersOf(session.cluster, pki)
-  const [{ cluster, seen: first }, wire, operation, ofMachines] = await Promise.all([
+  const [{ cluster, observed: first }, wire, operation, ofMachines] = await Promise.all([
     observeMembers(session),
     observeWires(session, pki?.leaf(adminName, 'client')),
     session.state.record.read(),
@@ -67,28 +67,31 @@ export async function readStatus(
   const known = unfinished === undefined ? undefined : await knownOperation(unfinished)
   // The stage of an operation may depend on data that only its own probes read.
   const probes = known?.running.probes
-  const seen = probes === undefined ? first : await observeHosts(context, probes)
+  const observed = probes === undefined ? first : await observeHosts(context, probes)
   const options = { cluster, emit, signal, may: 'form' as const, recorded: operation, ...own, ...known?.running }
   const provider = new EtcdProvider(options, session.state)
   if (pki !== undefined) await provider.open()
-  const progress = known === undefined ? undefined : await progressIn(provider, known, seen)
+  const progress = known === undefined ? undefined : await progressIn(provider, known, observed)
   const [asked, journals, rejected, ofHosts, endedStates, drift, live] = await Promise.all([
-    ask(context, seen, ended),
-    readJournals(context, seen),
-    readRejectedSources(context, seen, wire),
+    ask(context, observed, ended),
+    readJournals(context, observed),
+    readRejectedSources(context, observed, wire),
     readSections(context, pki),
     // In parallel with `ask`, because both may wait for the same unreachable hosts.
     reveal === undefined ? undefined : observeEnded({ cluster, signal, reveal }, ended),
-    notConverted(seen) ??
-      observeDrift({ provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target }, seen),
+    notConverted(observed) ??
+      observeDrift(
+        { provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target },
+        observed,
+      ),
     unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
   ])
   // An operation may have changed the members without a record in `pki/`.
-  const voters = unfinished === undefined ? recordedVoters(cluster, pki?.formed?.members, seen) : undefined
+  const voters = unfinished === undefined ? recordedVoters(cluster, pki?.formed?.members, observed) : undefined
   const warnings = [
-    ...provider.check(seen),
-    ...memberRemarks(cluster, seen),
-    ...lostQuorumProblems(cluster, seen, voters),
+    ...provider.check(observed),
+    ...memberRemarks(cluster, observed),
+    ...lostQuorumProblems(cluster, observed, voters),
   ]
     .filter(({ warning, error }) => warning === true && !(error instanceof EndedMemberWarning))
     .concat(checkRevoked(cluster, pki))
@@ -104,11 +107,11 @@ export async function readStatus(
     const warning = warningOf(endedWarning(cluster, member, does))
     return { ...warning, ...(member.gone === true && does !== 'may still run' && { isError: true as const }) }
   })
-  const local = hasEndedElsewhere(seen, operation) ? undefined : operation
+  const local = hasEndedElsewhere(observed, operation) ? undefined : operation
   const allWarnings = [...warnings.map(warningOf), ...ofEnded]
   return {
     cluster,
-    seen,
+    observed,
     wire,
     asked,
     drift,
@@ -116,22 +119,22 @@ export async function readStatus(
     rejected,
     ofSections: new Map([...ofMachines, ...ofHosts]),
     operation: local,
-    isTooLateToAbort: await isTooLateToAbort({ cluster, seen, operation: local }),
+    isTooLateToAbort: await isTooLateToAbort({ cluster, observed, operation: local }),
     runBy: live?.holder,
     recordedVoters: voters,
     progress: progress?.text,
     warnings: [
       ...allWarnings,
       ...(await readSlowDisks(context, wire)),
-      ...(await historyWarnings(context, { seen, wire })),
+      ...(await historyWarnings(context, { observed, wire })),
     ],
     now: new Date(),
   }
 }
 
 /** `up` changes no member that another tool has set up. */
-function notConverted(seen: ObservedState): ObservedDrift | undefined {
-  const found = reachedHosts(seen).flatMap(([name, on]) =>
+function notConverted(observed: ObservedState): ObservedDrift | undefined {
+  const found = reachedHosts(observed).flatMap(([name, on]) =>
     on.found === undefined ? [] : [`${name} runs ${starterText(on.found.starter)}`],
   )
   if (found.length === 0) return undefined
@@ -142,25 +145,25 @@ function notConverted(seen: ObservedState): ObservedDrift | undefined {
 async function progressIn(
   provider: EtcdProvider,
   known: KnownOperation,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<OperationProgress | undefined> {
-  const want = await provider.prepare(seen, { purpose: 'plan' }).catch(() => undefined)
-  return want === undefined ? undefined : standingOf(known, want, seen)
+  const desired = await provider.prepare(observed, { purpose: 'plan' }).catch(() => undefined)
+  return desired === undefined ? undefined : standingOf(known, desired, observed)
 }
 
 async function ask(
   { cluster, connections, signal }: ObserveContext,
-  seen: ObservedState,
+  observed: ObservedState,
   ended: readonly EndedMember[],
 ): Promise<ClusterAnswers | undefined> {
-  const node = memberToAsk(cluster, seen)
+  const node = memberToAsk(cluster, observed)
   const connection = node === undefined ? undefined : connections.get(node.name)
   if (node === undefined || connection?.kind !== 'connected') return undefined
   try {
     const ofEnded = ended.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
-    const others = [...urlsToAsk(cluster, seen), ...ofEnded]
+    const others = [...urlsToAsk(cluster, observed), ...ofEnded]
     const asked = await askCluster(cluster, { node, host: connection.host, others }, signal)
-    const listed = activeAlarms(seen)
+    const listed = activeAlarms(observed)
     // The alarm list needs quorum. Without it, use the alarms in the status of each member.
     return asked.alarms === undefined && listed.length > 0 ? { ...asked, alarms: listed } : asked
   } catch (error) {
@@ -172,9 +175,9 @@ async function ask(
 /** The last journal lines of each member that is not healthy, from which `diagnose` finds the cause. */
 export async function readJournals(
   { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<ReadonlyMap<NodeName, string>> {
-  const unhealthy = reachedHosts(seen).filter(([, on]) => on.unit.loaded && !isHealthy(on))
+  const unhealthy = reachedHosts(observed).filter(([, on]) => on.unit.loaded && !isHealthy(on))
   const read = unhealthy.map(async ([name]): Promise<[NodeName, string][]> => {
     const connection = connections.get(name)
     if (connection?.kind !== 'connected') return []

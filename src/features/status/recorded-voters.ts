@@ -10,13 +10,13 @@ import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 export function recordedVoters(
   cluster: Cluster,
   members: readonly Node[] | undefined,
-  seen: ObservedState,
+  observed: ObservedState,
 ): NodeName[] | undefined {
-  if (members === undefined || memberList(seen) !== undefined) return undefined
-  if (reachedHosts(seen).some(([, on]) => isHealthy(on))) return undefined
+  if (members === undefined || memberList(observed) !== undefined) return undefined
+  if (reachedHosts(observed).some(([, on]) => isHealthy(on))) return undefined
   const { nodes } = cluster
   return [
-    ...nodes.filter((node) => !isNoMemberYet(cluster, node, members, seen)),
+    ...nodes.filter((node) => !isNoMemberYet(cluster, node, members, observed)),
     ...members.filter((member) => !nodes.some((node) => isSameMember(node, member))),
   ].map(({ name }) => name)
 }

@@ -36,8 +36,8 @@ export async function watchStatus(options: WatchOptions): Promise<number> {
         const begunMs = performance.now()
         const context = { cluster, state, connections: kept.now(), emit: () => {}, signal }
         const reading = await readStatus(context, () => machines(context.connections))
-        for (const [name, seen] of reading.seen.hosts)
-          kept.report(name, seen.kind === 'unreachable' ? seen.error : undefined)
+        for (const [name, observed] of reading.observed.hosts)
+          kept.report(name, observed.kind === 'unreachable' ? observed.error : undefined)
         await show.status(statusOf(reading, sections))
         await sleep(Math.max(0, everyMs - (performance.now() - begunMs)), undefined, { signal })
       }

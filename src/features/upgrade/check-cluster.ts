@@ -17,11 +17,11 @@ import type { Session } from '../../session/session.ts'
 export async function checkAuth(
   context: ObserveContext,
   { from, to }: UpgradePath,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<Problem[]> {
   const { cluster } = context
   if (minorSeries(from) !== '3.4' || minorSeries(to) !== '3.5') return []
-  const node = cluster.nodes.find(({ name }) => isHealthy(reached(seen, name)))
+  const node = cluster.nodes.find(({ name }) => isHealthy(reached(observed, name)))
   if (node === undefined) return []
   const script = { text: asNobody, args: memberAccess(cluster, node) }
   const output = await outputOf(context, node.name, script, 'check whether authentication is enabled')
@@ -46,11 +46,14 @@ export async function checkAuth(
 const asNobody = shellFile(import.meta.url, './check-auth.sh')
 
 /** Refuses an upgrade during an alarm, because the cluster would reject writes also afterwards. */
-export async function checkAlarms({ cluster, connections, signal }: Session, seen: ObservedState): Promise<Problem[]> {
-  const node = memberToAsk(cluster, seen)
+export async function checkAlarms(
+  { cluster, connections, signal }: Session,
+  observed: ObservedState,
+): Promise<Problem[]> {
+  const node = memberToAsk(cluster, observed)
   if (node === undefined) return []
   const asked = { node, host: hostOf(connections, node.name), others: [] }
-  const { alarms = activeAlarms(seen) } = await askCluster(cluster, asked, signal)
+  const { alarms = activeAlarms(observed) } = await askCluster(cluster, asked, signal)
   if (alarms.length === 0) return []
   return refusalOn(node.name, {
     message: `etcd has an active alarm: ${[...new Set(alarms.map(({ kind }) => kind))].join(', ')}`,

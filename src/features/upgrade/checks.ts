@@ -10,16 +10,16 @@ import { v2KeysOf, v2KeysText } from '../../observe/v2-keys.ts'
 import { releaseOf } from './upgrade-path.ts'
 
 /** `snapshot`: the file to name if only a restore leads to this release. */
-export function checkUpgrade(cluster: Cluster, seen: ObservedState, snapshot?: string): Problem[] {
-  const steps = checkPaths(cluster, seen, snapshot)
+export function checkUpgrade(cluster: Cluster, observed: ObservedState, snapshot?: string): Problem[] {
+  const steps = checkPaths(cluster, observed, snapshot)
   // The other checks make sense only for a supported version step.
   if (steps.length > 0) return steps
-  return [checkHealth, v2Enabled, checkInstalled, tooFull].flatMap((check) => check(cluster, seen))
+  return [checkHealth, v2Enabled, checkInstalled, tooFull].flatMap((check) => check(cluster, observed))
 }
 
 /** Refuses a downgrade that only the inventory requests, because it may be an old copy. */
-export function checkOutdated({ file, version }: Cluster, seen: ObservedState): Problem[] {
-  return reachedHosts(seen).flatMap(([host, { etcd }]) => {
+export function checkOutdated({ file, version }: Cluster, observed: ObservedState): Problem[] {
+  return reachedHosts(observed).flatMap(([host, { etcd }]) => {
     const running = etcd?.status?.version
     if (running === undefined || compareVersions(running, version) <= 0) return []
     return refusalOn(host, {
@@ -30,8 +30,8 @@ export function checkOutdated({ file, version }: Cluster, seen: ObservedState): 
   })
 }
 
-function checkPaths(cluster: Cluster, seen: ObservedState, snapshot: string | undefined): Problem[] {
-  const releases = new Set(reachedHosts(seen).flatMap(([, on]) => releaseOf(cluster, on) ?? []))
+function checkPaths(cluster: Cluster, observed: ObservedState, snapshot: string | undefined): Problem[] {
+  const releases = new Set(reachedHosts(observed).flatMap(([, on]) => releaseOf(cluster, on) ?? []))
   return [...releases].flatMap((from) => checkPath(from, cluster.version, snapshot))
 }
 
@@ -42,15 +42,15 @@ export function checkPath(from: string, to: string, snapshot?: string): Problem[
 }
 
 /** Refuses unhealthy members, because each member restarts, and learners, because they may never catch up with a leader of another release. */
-function checkHealth(cluster: Cluster, seen: ObservedState): Problem[] {
-  const down = voters(cluster, seen).filter(({ health }) => health !== 'healthy')
+function checkHealth(cluster: Cluster, observed: ObservedState): Problem[] {
+  const down = voters(cluster, observed).filter(({ health }) => health !== 'healthy')
   return [
     ...down.map(({ name }) => ({
       host: name,
       message: 'the member is not healthy, but an upgrade needs all members',
       next: 'see the cause with: etcd-deploy status',
     })),
-    ...learners(cluster, seen).map((name) => ({
+    ...learners(cluster, observed).map((name) => ({
       host: name,
       message: 'it is still a learner, but an upgrade needs all members as voters',
       next: `finish adding it: etcd-deploy member add ${name}`,
@@ -59,9 +59,9 @@ function checkHealth(cluster: Cluster, seen: ObservedState): Problem[] {
 }
 
 /** Refuses `enable-v2` before an upgrade to 3.6, which panics on v2 entries in the log. */
-function v2Enabled(cluster: Cluster, seen: ObservedState): Problem[] {
-  const keys = v2KeysOf(seen)
-  return reachedHosts(seen).flatMap(([host, on]) => {
+function v2Enabled(cluster: Cluster, observed: ObservedState): Problem[] {
+  const keys = v2KeysOf(observed)
+  return reachedHosts(observed).flatMap(([host, on]) => {
     const from = releaseOf(cluster, on)
     const isOn = on.process?.environment['ETCD_ENABLE_V2'] === 'true'
     if (!isOn || from === undefined || !from.startsWith('3.5.') || sameSeries(from, cluster.version)) return []
@@ -78,8 +78,8 @@ function v2Enabled(cluster: Cluster, seen: ObservedState): Problem[] {
 }
 
 /** With `binaries: { installed }`, refuses the upgrade until the user has installed the new release on the hosts. */
-export function checkInstalled(cluster: Cluster, seen: ObservedState): Problem[] {
-  return reachedHosts(seen).flatMap(([host, on]) => {
+export function checkInstalled(cluster: Cluster, observed: ObservedState): Problem[] {
+  return reachedHosts(observed).flatMap(([host, on]) => {
     if (!areInstalled(cluster, on)) return []
     const { version, paths } = cluster
     const running = on.etcd?.status?.version ?? version
@@ -108,8 +108,8 @@ export function checkInstalled(cluster: Cluster, seen: ObservedState): Problem[]
 }
 
 /** Checks the space for two more sets of binaries: the staged ones, and the backup of the old ones. */
-function tooFull(cluster: Cluster, seen: ObservedState): Problem[] {
-  return reachedHosts(seen).flatMap(([host, on]) => {
+function tooFull(cluster: Cluster, observed: ObservedState): Problem[] {
+  return reachedHosts(observed).flatMap(([host, on]) => {
     if (on.upgrade?.freeKiB === Infinity)
       return [warningOn(host, { message: 'the free space for the binaries was not checked, because df has failed' })]
     const freeMiB = Math.floor((on.upgrade?.freeKiB ?? Infinity) / 1024)

@@ -75,8 +75,8 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
     observe: () => observeHosts(session, [upgradeProbe]),
     suspend: suspendIfPossible,
     decide: (found) => {
-      const members = withoutNewNodes(session, found.seen)
-      return decide(members, options, asked, { ...found, seen: hostsOf(members.cluster, found.seen) })
+      const members = withoutNewNodes(session, found.observed)
+      return decide(members, options, asked, { ...found, observed: hostsOf(members.cluster, found.observed) })
     },
   }
 }
@@ -87,25 +87,25 @@ async function decide(
   asked: Cluster | undefined,
   found: Found,
 ): Promise<Plan | undefined> {
-  const { seen, own } = found
+  const { observed, own } = found
   const isMember = ({ name }: Node): boolean => session.cluster.nodes.some((node) => node.name === name)
-  const wanted =
+  const desired =
     asked === undefined ? session : { ...session, cluster: { ...asked, nodes: asked.nodes.filter(isMember) } }
-  refuse(session, releaseProblems(wanted.cluster.version))
-  const record = own === undefined ? newRecord(wanted, options, found) : await resumed(session, own, asked, seen)
-  if (record !== undefined) return planOf(session, wanted, options, { ...found, record, isNamed: asked !== undefined })
-  await refuseEarly(wanted, seen, { ...upgrading, operation: allowed() })
-  await editRelease(session, wanted.cluster.version)
-  session.emit({ type: 'note', message: `every member runs etcd ${wanted.cluster.version}` })
+  refuse(session, releaseProblems(desired.cluster.version))
+  const record = own === undefined ? newRecord(desired, options, found) : await resumed(session, own, asked, observed)
+  if (record !== undefined) return planOf(session, desired, options, { ...found, record, isNamed: asked !== undefined })
+  await refuseEarly(desired, observed, { ...upgrading, operation: allowed() })
+  await editRelease(session, desired.cluster.version)
+  session.emit({ type: 'note', message: `every member runs etcd ${desired.cluster.version}` })
   return undefined
 }
 
 function newRecord(
   { cluster }: Session,
   options: OperationOptions,
-  { seen, suspended }: Found,
+  { observed, suspended }: Found,
 ): OperationRecord | undefined {
-  const way = wayTo(cluster, seen)
+  const way = wayTo(cluster, observed)
   if (way === undefined) return undefined
   const finish = `etcd-deploy upgrade${namedInventory(options)}`
   return beginOperation({ name: operationName, args: wayArguments(way), finish }, suspended)
@@ -119,7 +119,7 @@ async function resumed(
   session: Session,
   recorded: OperationRecord,
   asked: Cluster | undefined,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<OperationRecord> {
   const way = wayRecorded(recorded)
   if (asked === undefined && (await wasReverted(session, way.to)))
@@ -133,7 +133,7 @@ async function resumed(
       ],
     })
   if (asked === undefined || asked.version === way.to) return recorded
-  const other = turned(way, asked, seen)
+  const other = turned(way, asked, observed)
   if (other !== undefined) return { ...recorded, args: wayArguments(other) }
   throw refusedError({
     code: 'operation-unfinished',
@@ -147,30 +147,30 @@ async function resumed(
   })
 }
 
-/** `wanted` is the session with the new release. */
+/** `desired` is the session with the new release. */
 function planOf(
   session: Session,
-  wanted: Session,
+  desired: Session,
   options: OperationOptions,
-  { record, seen, own, isNamed }: Found & { record: OperationRecord; isNamed: boolean },
+  { record, observed, own, isNamed }: Found & { record: OperationRecord; isNamed: boolean },
 ): Plan {
   const way = wayRecorded(record)
   const isNew = own === undefined
   return {
     record,
     check: async () => {
-      if (isNew) return checkBegin(wanted, way, seen, isNamed)
-      return own === record ? [] : checkTurn(wanted, own, seen)
+      if (isNew) return checkBegin(desired, way, observed, isNamed)
+      return own === record ? [] : checkTurn(desired, own, observed)
     },
-    needs: { leadsTo: wanted.cluster },
+    needs: { leadsTo: desired.cluster },
     ask: async () => {
-      const names = wanted.cluster.nodes.map(({ name }) => name)
-      for (const message of isNew ? changedDefaults(wanted.cluster, way) : []) session.emit({ type: 'note', message })
-      if (isNew) await confirmQuorumImpact(wanted, options, { names, why: 'to run another release' }, seen)
+      const names = desired.cluster.nodes.map(({ name }) => name)
+      for (const message of isNew ? changedDefaults(desired.cluster, way) : []) session.emit({ type: 'note', message })
+      if (isNew) await confirmQuorumImpact(desired, options, { names, why: 'to run another release' }, observed)
     },
     snapshot: { of: session },
     editInventory: async (keep) => {
-      const enablesV2 = needsEnableV2(wanted.cluster, way, seen)
+      const enablesV2 = needsEnableV2(desired.cluster, way, observed)
       if (enablesV2)
         session.emit({
           type: 'note',
@@ -185,38 +185,38 @@ function planOf(
 }
 
 async function checkBegin(
-  wanted: Session,
+  desired: Session,
   way: UpgradePath,
-  seen: ObservedState,
+  observed: ObservedState,
   isNamed: boolean,
 ): Promise<Problem[]> {
-  const { cluster, emit } = wanted
-  await refuseEarly(wanted, seen, { ...upgrading, operation: allowed() })
+  const { cluster, emit } = desired
+  await refuseEarly(desired, observed, { ...upgrading, operation: allowed() })
   for (const message of cluster.warnings) emit({ type: 'warning', message })
   const problems = await firstProblems([
     () => [
-      ...checkUpgrade(cluster, seen, savedSnapshot(wanted, way)),
-      ...(isNamed ? [] : checkOutdated(cluster, seen)),
+      ...checkUpgrade(cluster, observed, savedSnapshot(desired, way)),
+      ...(isNamed ? [] : checkOutdated(cluster, observed)),
     ],
-    () => checkV2Keys(wanted, way, seen),
-    () => checkAuth(wanted, way, seen),
-    () => checkAlarms(wanted, seen),
-    () => checkSameData(wanted, seen),
+    () => checkV2Keys(desired, way, observed),
+    () => checkAuth(desired, way, observed),
+    () => checkAlarms(desired, observed),
+    () => checkSameData(desired, observed),
   ])
-  if (problems.every(({ warning }) => warning)) await bring(wanted, seen)
+  if (problems.every(({ warning }) => warning)) await bring(desired, observed)
   return problems
 }
 
-async function checkTurn(wanted: Session, recorded: OperationRecord, seen: ObservedState): Promise<Problem[]> {
-  const problems = checkInstalled(wanted.cluster, seen)
+async function checkTurn(desired: Session, recorded: OperationRecord, observed: ObservedState): Promise<Problem[]> {
+  const problems = checkInstalled(desired.cluster, observed)
   if (problems.length > 0) return problems
-  await refuseEarly(wanted, seen, { recorded, ...upgrading, operation: allowed() })
-  await bring(wanted, seen)
+  await refuseEarly(desired, observed, { recorded, ...upgrading, operation: allowed() })
+  await bring(desired, observed)
   return []
 }
 
 /** Downloads the binaries before the upgrade begins, so that it does not begin without them. */
-async function bring(session: Session, seen: ObservedState): Promise<void> {
-  const architectures = new Set(reachedHosts(seen).flatMap(([, on]) => on.architecture ?? []))
+async function bring(session: Session, observed: ObservedState): Promise<void> {
+  const architectures = new Set(reachedHosts(observed).flatMap(([, on]) => on.architecture ?? []))
   await bringBinaries({ ...session, architectures, download: true })
 }

@@ -14,9 +14,9 @@ export function downgradeStage(steps: readonly EtcdStep[]): EtcdStage {
     name: 'the data of every member has the format of the lower release',
     steps,
     waitUntilReached: true,
-    want: withRunningSettings,
-    reached: ({ cluster }, seen) => {
-      const members = healthyMembers(cluster, seen)
+    desired: withRunningSettings,
+    reached: ({ cluster }, observed) => {
+      const members = healthyMembers(cluster, observed)
       if (!isEnabled(cluster, members) || !members.every(({ status }) => hasFormatOf(cluster, status))) return false
       // Once the restarts have begun, a member that is down has been converted before.
       return members.length === cluster.nodes.length || hasBegun(cluster, members)
@@ -27,8 +27,8 @@ export function downgradeStage(steps: readonly EtcdStep[]): EtcdStage {
 export const enableDowngrade: EtcdStep = {
   name: 'enable the downgrade',
   barrier: true,
-  next: ({ cluster }, seen) => {
-    const members = healthyMembers(cluster, seen)
+  next: ({ cluster }, observed) => {
+    const members = healthyMembers(cluster, observed)
     const [first] = members
     if (first === undefined || isEnabled(cluster, members)) return []
     const series = minorSeries(cluster.version)
@@ -56,9 +56,9 @@ export const enableDowngrade: EtcdStep = {
 export const awaitStorageVersion: EtcdStep = {
   name: 'storage version',
   barrier: true,
-  next: ({ cluster }, seen) => {
+  next: ({ cluster }, observed) => {
     const storageVersion = `${minorSeries(cluster.version)}.0`
-    return healthyMembers(cluster, seen)
+    return healthyMembers(cluster, observed)
       .filter(({ status }) => !hasFormatOf(cluster, status))
       .map(({ node, status }) =>
         hostChange(node.name, {
@@ -91,8 +91,8 @@ export const awaitStorageVersion: EtcdStep = {
 export const cancelDowngrade: EtcdStep = {
   name: 'cancel the downgrade',
   barrier: true,
-  next: ({ cluster }, seen) => {
-    const member = healthyMembers(cluster, seen).find(
+  next: ({ cluster }, observed) => {
+    const member = healthyMembers(cluster, observed).find(
       ({ status: { downgradeTo } }) => downgradeTo !== undefined && !atLeast(downgradeTo, minorSeries(cluster.version)),
     )
     if (member === undefined) return []
@@ -114,9 +114,9 @@ interface Member {
   status: EndpointStatus
 }
 
-function healthyMembers({ nodes }: Cluster, seen: ObservedState): Member[] {
+function healthyMembers({ nodes }: Cluster, observed: ObservedState): Member[] {
   return nodes.flatMap((node) => {
-    const etcd = reached(seen, node.name)?.etcd
+    const etcd = reached(observed, node.name)?.etcd
     return etcd?.healthy === true && etcd.status !== undefined ? [{ node, status: etcd.status }] : []
   })
 }
@@ -136,8 +136,11 @@ function hasFormatOf({ version }: Cluster, status: EndpointStatus): boolean {
   return sameSeries(status.storageVersion ?? status.version, version)
 }
 
-function withTarget(seen: ObservedState, downgradeTo: string | undefined): ObservedState {
-  return reachedHosts(seen).reduce((all, [host]) => withHost(all, host, (on) => withStatus(on, { downgradeTo })), seen)
+function withTarget(observed: ObservedState, downgradeTo: string | undefined): ObservedState {
+  return reachedHosts(observed).reduce(
+    (all, [host]) => withHost(all, host, (on) => withStatus(on, { downgradeTo })),
+    observed,
+  )
 }
 
 function withStatus({ etcd }: ReachedHost, changed: Partial<EndpointStatus>): Pick<ReachedHost, 'etcd'> {

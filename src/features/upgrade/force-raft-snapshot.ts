@@ -16,21 +16,21 @@ export function snapshotStage(past: bigint, steps: readonly EtcdStep[]): EtcdSta
     name: 'every member has a new snapshot of its log',
     steps: [stopAtV2Content(past), ...steps],
     waitUntilReached: true,
-    want: withRunningSettings,
-    reached: ({ cluster }, seen) =>
-      reachedHosts(seen).every(
+    desired: withRunningSettings,
+    reached: ({ cluster }, observed) =>
+      reachedHosts(observed).every(
         ([, on]) => releaseOf(cluster, on) === cluster.version || !(isBehind(on, past) || hasV2Content(cluster, on)),
       ),
   }
 }
 
 /** Keeps the current settings of running members, because those in the inventory are for the next release. */
-export function withRunningSettings(want: DesiredState, seen: ObservedState): DesiredState {
-  const members = [...want.members].map(([name, member]): [string, DesiredMember] => {
-    const environment = reached(seen, name)?.process?.environment
+export function withRunningSettings(desired: DesiredState, observed: ObservedState): DesiredState {
+  const members = [...desired.members].map(([name, member]): [string, DesiredMember] => {
+    const environment = reached(observed, name)?.process?.environment
     return [name, environment === undefined ? member : { ...member, environment }]
   })
-  return { ...want, members: new Map(members) }
+  return { ...desired, members: new Map(members) }
 }
 
 /** Restarts members with a low `snapshot-count`, which etcd reads only at its start. */
@@ -60,9 +60,9 @@ export function writeEntries(past: bigint): EtcdStep {
   return {
     name: 'entries',
     barrier: true,
-    next: ({ cluster }, seen) =>
+    next: ({ cluster }, observed) =>
       cluster.nodes.flatMap((node) => {
-        const on = reached(seen, node.name)
+        const on = reached(observed, node.name)
         if (on === undefined || !isHealthy(on) || !isBehind(on, past)) return []
         return [
           hostChange(node.name, {

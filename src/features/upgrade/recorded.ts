@@ -16,14 +16,14 @@ export const recordedUpgrade = {
   progress: upgradeOf,
 } satisfies RecordedOperation
 
-function upgradeOf(cluster: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
+function upgradeOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
   const { from, to, downgrade } = wayRecorded(operation)
   const next = [finishLine(operation), `or roll back: etcd-deploy upgrade ${from}`]
-  if (downgrade === 'begun' && reachedHosts(seen).some(([, { etcd }]) => etcd?.status?.downgradeTo !== undefined))
+  if (downgrade === 'begun' && reachedHosts(observed).some(([, { etcd }]) => etcd?.status?.downgradeTo !== undefined))
     return { kind: 'changed', why: 'etcd has enabled the downgrade', next }
   return progressOnHosts(
     cluster,
-    seen,
+    observed,
     (on, name) => releaseOf(cluster, on) === to || wasRestartedForSnapshots(cluster, name, on),
     (names) => ({ why: `${names} has already restarted for etcd ${to}`, next }),
   )

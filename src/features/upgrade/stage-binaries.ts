@@ -15,30 +15,30 @@ import { changeEach, type HostChange } from '../../steps/host-change.ts'
  */
 export const stageBinaries: EtcdStep = {
   name: 'next binaries',
-  next: (want, seen) =>
-    changeEach(seen, (on, host) => {
-      const { cluster } = want
+  next: (desired, observed) =>
+    changeEach(observed, (on, host) => {
+      const { cluster } = desired
       const { waiting, installed } = on.upgrade ?? {}
       const isInUse = installed === cluster.version
       const isPushed = pushedVersion(cluster, on) === cluster.version
-      const wanted = want.members.get(host)?.binaries ?? []
+      const desiredFiles = desired.members.get(host)?.binaries ?? []
       // Missing or damaged binaries may be the cause why a member is unhealthy.
-      const isBroken = !isHealthy(on) && missingOf(cluster, on, wanted).length > 0
+      const isBroken = !isHealthy(on) && missingOf(cluster, on, desiredFiles).length > 0
       if (isInUse && isPushed && !isBroken) return waiting === undefined ? undefined : removeStaged(cluster)
       if (waiting === cluster.version) return isInUse && !isPushed ? installRemaining(cluster) : undefined
-      return wanted.length === 0 ? undefined : push(cluster, on, wanted)
+      return desiredFiles.length === 0 ? undefined : push(cluster, on, desiredFiles)
     }),
 }
 
-function push(cluster: Cluster, { upgrade }: ReachedHost, wanted: readonly DesiredFile[]): HostChange {
+function push(cluster: Cluster, { upgrade }: ReachedHost, desiredFiles: readonly DesiredFile[]): HostChange {
   const { nextDir } = layoutOf(cluster)
   return {
-    what: `push ${wanted.map(nameOf).join(', ')} ${cluster.version} beside those in use`,
+    what: `push ${desiredFiles.map(nameOf).join(', ')} ${cluster.version} beside those in use`,
     why: `the host has etcd ${upgrade?.installed ?? 'of another release'}`,
     script: {
       text: pushNext,
-      args: [nextDir, ...sumsArguments(cluster, wanted)],
-      files: wanted.map((file) => ({ ...file, path: `${nextDir}/${nameOf(file)}` })),
+      args: [nextDir, ...sumsArguments(cluster, desiredFiles)],
+      files: desiredFiles.map((file) => ({ ...file, path: `${nextDir}/${nameOf(file)}` })),
     },
     timeoutMs: 600_000,
     after: nowWaiting(cluster.version),

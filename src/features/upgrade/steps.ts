@@ -21,9 +21,9 @@ import { shellFile } from '../../base/shell-file.ts'
  * Upgrades running members one at a time, the leader last. Each member gets the staged binaries at its restart, and is rolled back if it
  * fails to start.
  */
-export const upgradeMembers = upgradeStep('another release', (member, on, want, seen) => {
+export const upgradeMembers = upgradeStep('another release', (member, on, desired, observed) => {
   if (on.process === undefined) return undefined
-  return releaseReason(want.cluster, on) ?? whereItDiffers.reasonFor(member, on, want, seen)
+  return releaseReason(desired.cluster, on) ?? whereItDiffers.reasonFor(member, on, desired, observed)
 })
 
 /**
@@ -32,11 +32,11 @@ export const upgradeMembers = upgradeStep('another release', (member, on, want, 
  */
 export const upgradeStopped = upgradeStep(
   'another release for those that are down',
-  (member, on, { cluster }, seen) => {
+  (member, on, { cluster }, observed) => {
     if (!isDown(on)) return undefined
-    const all = voters(cluster, seen)
+    const all = voters(cluster, observed)
     const others = all.filter(
-      ({ name }) => name !== member.node.name && memberHost(cluster, name, seen)?.process !== undefined,
+      ({ name }) => name !== member.node.name && memberHost(cluster, name, observed)?.process !== undefined,
     )
     if (others.length + 1 < quorumOf(all.length)) return undefined
     return releaseReason(cluster, on) ?? brokenReason(cluster, on)
@@ -54,19 +54,29 @@ function upgradeStep(name: string, reasonFor: Restart['reasonFor']): EtcdStep {
   return restartStep({ name, replaces: whereItDiffers.replaces, reasonFor, alter: toNewRelease })
 }
 
-function toNewRelease(change: EtcdChange, _: DesiredMember, want: DesiredState, seen: ObservedState): EtcdChange {
-  const { cluster } = want
+function toNewRelease(
+  change: EtcdChange,
+  _: DesiredMember,
+  desired: DesiredState,
+  observed: ObservedState,
+): EtcdChange {
+  const { cluster } = desired
   const { host } = change
-  const oldRelease = oldReleaseOn(cluster, seen, host)
+  const oldRelease = oldReleaseOn(cluster, observed, host)
   const isOneWay =
-    oldRelease !== undefined && !atLeast(oldRelease, minorSeries(cluster.version)) && !canRollBack(cluster, seen, host)
+    oldRelease !== undefined &&
+    !atLeast(oldRelease, minorSeries(cluster.version)) &&
+    !canRollBack(cluster, observed, host)
   // With `binaries: { installed }`, nothing is staged.
-  const isWaiting = reached(seen, host)?.upgrade?.waiting === cluster.version
-  return withRelease(cluster, isWaiting ? withStagedBinaries(want, change, isOneWay) : change, { oldRelease, isOneWay })
+  const isWaiting = reached(observed, host)?.upgrade?.waiting === cluster.version
+  return withRelease(cluster, isWaiting ? withStagedBinaries(desired, change, isOneWay) : change, {
+    oldRelease,
+    isOneWay,
+  })
 }
 
-function oldReleaseOn(cluster: Cluster, seen: ObservedState, host: NodeName): string | undefined {
-  const on = reached(seen, host)
+function oldReleaseOn(cluster: Cluster, observed: ObservedState, host: NodeName): string | undefined {
+  const on = reached(observed, host)
   const release = on && releaseOf(cluster, on)
   return release === cluster.version ? undefined : release
 }
@@ -84,8 +94,8 @@ function brokenReason({ version }: Cluster, { upgrade }: ReachedHost): string | 
 }
 
 /** Returns true if other members still run the old minor version. Only then can the member be rolled back. */
-function canRollBack({ version }: Cluster, seen: ObservedState, host: NodeName): boolean {
-  return reachedHosts(seen).some(
+function canRollBack({ version }: Cluster, observed: ObservedState, host: NodeName): boolean {
+  return reachedHosts(observed).some(
     ([name, { etcd }]) => name !== host && etcd?.status !== undefined && !sameSeries(etcd.status.version, version),
   )
 }

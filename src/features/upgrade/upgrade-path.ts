@@ -16,36 +16,38 @@ export interface UpgradePath {
 }
 
 /** Returns the upgrade to the cluster's version, or undefined if every member runs it. */
-export function wayTo(cluster: Cluster, seen: ObservedState): UpgradePath | undefined {
+export function wayTo(cluster: Cluster, observed: ObservedState): UpgradePath | undefined {
   const to = cluster.version
-  const releases = reachedHosts(seen).flatMap(([, on]) => releaseOf(cluster, on) ?? [])
+  const releases = reachedHosts(observed).flatMap(([, on]) => releaseOf(cluster, on) ?? [])
   const [from = to] = releases.toSorted(compareVersions)
   if (releases.every((each) => each === to)) return undefined
   const higher = releases.find((each) => needsDowngrade(each, to))
   if (higher !== undefined) return { from: higher, to, downgrade: 'begun' }
-  return { from, to, ...(needsFreshSnapshots(from, to) ? { past: lastEntry(seen) } : {}) }
+  return { from, to, ...(needsFreshSnapshots(from, to) ? { past: lastEntry(observed) } : {}) }
 }
 
 /**
  * Changes the target of an unfinished upgrade to the cluster's version: another patch release, or back to the previous minor version.
  * Returns undefined if etcd does not support this.
  */
-export function turned(way: UpgradePath, cluster: Cluster, seen: ObservedState): UpgradePath | undefined {
+export function turned(way: UpgradePath, cluster: Cluster, observed: ObservedState): UpgradePath | undefined {
   const to = cluster.version
-  if (!sameSeries(to, way.to) && !(sameSeries(to, way.from) && mayGoBack(way, seen))) return undefined
+  if (!sameSeries(to, way.to) && !(sameSeries(to, way.from) && mayGoBack(way, observed))) return undefined
   if (way.downgrade !== undefined) {
     // The higher release has run on these logs, so the way back needs no snapshots of them.
     const from = sameSeries(to, way.to) ? way.from : way.to
     return { from, to, downgrade: needsDowngrade(from, to) ? 'begun' : 'cancelled' }
   }
   // For the same minor version, the index from the beginning is still right. Otherwise it is read again.
-  const { past } = sameSeries(to, way.to) ? way : (wayTo(cluster, seen) ?? {})
+  const { past } = sameSeries(to, way.to) ? way : (wayTo(cluster, observed) ?? {})
   return { from: to === way.from ? way.to : way.from, to, ...(past === undefined ? {} : { past }) }
 }
 
 /** The data keeps the format of the previous minor version while a member runs it. A member that does not answer does not count. */
-function mayGoBack({ from }: UpgradePath, seen: ObservedState): boolean {
-  return reachedHosts(seen).some(([, { etcd }]) => etcd?.status !== undefined && sameSeries(etcd.status.version, from))
+function mayGoBack({ from }: UpgradePath, observed: ObservedState): boolean {
+  return reachedHosts(observed).some(
+    ([, { etcd }]) => etcd?.status !== undefined && sameSeries(etcd.status.version, from),
+  )
 }
 
 export function wayRecorded({ args: { from, to, past, downgrade } }: Pick<OperationRecord, 'args'>): UpgradePath {
@@ -62,8 +64,8 @@ export function wayArguments({ past, ...way }: UpgradePath): OperationRecord['ar
   return { ...way, ...(past === undefined ? {} : { past: String(past) }) }
 }
 
-function lastEntry(seen: ObservedState): bigint {
-  const indexes = reachedHosts(seen).map(([, on]) => on.etcd?.status?.raftIndex ?? 0n)
+function lastEntry(observed: ObservedState): bigint {
+  const indexes = reachedHosts(observed).map(([, on]) => on.etcd?.status?.raftIndex ?? 0n)
   return indexes.reduce((highest, each) => (each > highest ? each : highest), 0n)
 }
 

@@ -15,20 +15,20 @@ import { shellFile } from '../../base/shell-file.ts'
 import { changeEach } from '../../steps/host-change.ts'
 
 /** Only 3.3 serves the v2 API by default. So its clients need `enable-v2` from 3.4 on, unless the inventory has decided already. */
-export function needsEnableV2({ nodes }: Cluster, { from, to }: UpgradePath, seen: ObservedState): boolean {
+export function needsEnableV2({ nodes }: Cluster, { from, to }: UpgradePath, observed: ObservedState): boolean {
   const isUndecided = nodes.some(({ settings }) => settings['enable-v2'] === undefined)
-  return minorSeries(from) === '3.3' && minorSeries(to) === '3.4' && isUndecided && v2KeysOf(seen).length > 0
+  return minorSeries(from) === '3.3' && minorSeries(to) === '3.4' && isUndecided && v2KeysOf(observed).length > 0
 }
 
 /** Refuses an upgrade from 3.5 to 3.6 if a member still has keys of the v2 API, because 3.6 would crash at its start. */
 export async function checkV2Keys(
   { cluster, connections, signal }: ObserveContext,
   way: UpgradePath,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<Problem[]> {
   if (minorSeries(way.from) !== '3.5' || minorSeries(way.to) !== '3.6') return []
   const found = await Promise.all(
-    reachedHosts(seen).map(async ([host]) => {
+    reachedHosts(observed).map(async ([host]) => {
       const own = clusterOn(cluster, host)
       const script = { text: findKeys, args: [layoutOf(own).etcdutl, own.paths.data, logDirOf(own)] }
       const options = { what: 'search the data for keys of v2', signal, timeoutMs: 70_000 }
@@ -65,8 +65,8 @@ export function stopAtV2Content(past: bigint): EtcdStep {
   return {
     name: 'keys of the v2 API',
     barrier: true,
-    next: ({ cluster }, seen) =>
-      changeEach(seen, (on, host) => {
+    next: ({ cluster }, observed) =>
+      changeEach(observed, (on, host) => {
         if (!hasV2Content(cluster, on) || (on.upgrade?.snapshotIndex ?? 0n) < past) return undefined
         const [from, to] = [releaseOf(cluster, on) ?? '3.5', cluster.version]
         return {

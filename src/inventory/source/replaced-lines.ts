@@ -22,8 +22,8 @@ export function replacedLines(old: string, edited: string): ReplacedLines {
 /** Undoes the edit in a text. Returns undefined if the lines around it have changed or occur more than once. */
 export function withoutEdit(text: string, { before, was, is, after }: ReplacedLines): string | undefined {
   const lines = linesOf(text)
-  const wanted = [...before, ...is, ...after]
-  const places = lines.flatMap((_, at) => (wanted.every((line, index) => lines[at + index] === line) ? [at] : []))
+  const expected = [...before, ...is, ...after]
+  const places = lines.flatMap((_, at) => (expected.every((line, index) => lines[at + index] === line) ? [at] : []))
   const [at] = places
   if (at === undefined || places.length > 1) return undefined
   return lines.toSpliced(at + before.length, is.length, ...was).join('')

@@ -12,31 +12,31 @@ import { reached, type ObservedState } from '../state.ts'
 import { compareHashes, type Hashes, type MemberHash } from './compare-hashes.ts'
 
 /** Asks each voter for the hash of its data at one revision. It begins again once if a compaction may have come in between. */
-export async function readHashes(context: ObserveContext, seen: ObservedState): Promise<Hashes> {
-  const first = await readOnce(context, seen)
+export async function readHashes(context: ObserveContext, observed: ObservedState): Promise<Hashes> {
+  const first = await readOnce(context, observed)
   const compared = compareHashes(first).members.filter(({ hash }) => hash !== null)
-  return compared.length === inTurn(context, seen).length ? first : readOnce(context, await observeHosts(context))
+  return compared.length === inTurn(context, observed).length ? first : readOnce(context, await observeHosts(context))
 }
 
-async function readOnce(context: ObserveContext, seen: ObservedState): Promise<Hashes> {
-  const asked = inTurn(context, seen)
+async function readOnce(context: ObserveContext, observed: ObservedState): Promise<Hashes> {
+  const asked = inTurn(context, observed)
   const revisions = asked.map((each) => each.revision).toSorted((a, b) => Number(a - b))
   // A damaged member may have a revision that the others have compacted, or have not reached.
   const revision = revisions[Math.floor((revisions.length - 1) / 2)] ?? 0n
   const answers = new Map<string, MemberHash>()
   // One at a time, because a member applies no writes while it hashes (etcd-io/etcd#8910).
   for (const { node } of asked) answers.set(node.name, await hashOf(context, node, revision, revisions.at(-1) ?? 0n))
-  const members = voters(context.cluster, seen)
+  const members = voters(context.cluster, observed)
     .map(({ name }) => answers.get(name) ?? { name, why: 'it does not answer, or has no leader' })
     .toSorted((a, b) => a.name.localeCompare(b.name))
   return { revision, members }
 }
 
 /** The voters that take part in the cluster, the leader last. */
-function inTurn({ cluster }: ObserveContext, seen: ObservedState): { node: Node; revision: bigint }[] {
+function inTurn({ cluster }: ObserveContext, observed: ObservedState): { node: Node; revision: bigint }[] {
   return cluster.nodes
     .flatMap((node) => {
-      const on = reached(seen, node.name)
+      const on = reached(observed, node.name)
       const status = on?.etcd?.status
       if (on === undefined || status?.leader === undefined || status.isLearner) return []
       return [{ node, revision: status.revision, turn: Number(isLeader(on)) }]

@@ -12,22 +12,22 @@ import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../
  * dials them, in the format of /proc/net/tcp. Members that are down, or that no other member reaches, are omitted, so that they do not
  * block restarts.
  */
-export function peersToReach(seen: ObservedState, host: NodeName): string {
-  const on = reached(seen, host)
-  const members = memberList(seen) ?? []
-  return reachedHosts(seen)
+export function peersToReach(observed: ObservedState, host: NodeName): string {
+  const on = reached(observed, host)
+  const members = memberList(observed) ?? []
+  return reachedHosts(observed)
     .filter(([name, other]) => name !== host && isHealthy(other))
     .flatMap(([name, { etcd }]) => {
       const urls = members.find(({ id }) => id === etcd?.status?.memberId)?.peerUrls ?? []
       const ends = urls.map((url) => remoteEnd(url, on)).join('|')
-      return urls.length === 0 || !isReached(seen, name, ends) ? [] : [`${name}=${ends}`]
+      return urls.length === 0 || !isReached(observed, name, ends) ? [] : [`${name}=${ends}`]
     })
     .join(' ')
 }
 
 /** Whether a host has a connection to a member with one of these peer URLs: then that member runs, although its own host may not be read. */
-export function hasPeerConnection(seen: ObservedState, urls: readonly string[]): boolean {
-  return reachedHosts(seen).some(([, on]) =>
+export function hasPeerConnection(observed: ObservedState, urls: readonly string[]): boolean {
+  return reachedHosts(observed).some(([, on]) =>
     urls.some((url) => {
       const isTo = new RegExp(` ${remoteEnd(url, on)} 01$`)
       return on.etcd?.peerConnections?.some((connection) => isTo.test(connection)) === true
@@ -36,9 +36,9 @@ export function hasPeerConnection(seen: ObservedState, urls: readonly string[]):
 }
 
 /** Whether another member has a connection to this one. Also true if fewer than two members report their connections. */
-function isReached(seen: ObservedState, peer: NodeName, ends: string): boolean {
+function isReached(observed: ObservedState, peer: NodeName, ends: string): boolean {
   const isTo = new RegExp(` (${ends}) 01$`)
-  const others = reachedHosts(seen).filter(([name]) => name !== peer)
+  const others = reachedHosts(observed).filter(([name]) => name !== peer)
   const known = others.flatMap(([, { etcd }]) => (etcd?.peerConnections === undefined ? [] : [etcd.peerConnections]))
   return known.length < 2 || known.flat().some((connection) => isTo.test(connection))
 }
@@ -70,11 +70,11 @@ export function peerCertificateAddresses(cluster: Cluster, on: ReachedHost | und
  * Whether a member has a connection to at least one healthy peer. Also true if its connections are unknown. A connection to each peer is
  * not required: one that has just restarted may still be missing, and the leader would be restarted before the others.
  */
-export function reachesPeers(cluster: Cluster, seen: ObservedState, host: NodeName): boolean {
-  const on = reached(seen, host)
+export function reachesPeers(cluster: Cluster, observed: ObservedState, host: NodeName): boolean {
+  const on = reached(observed, host)
   const connections = on?.etcd?.peerConnections
   if (connections === undefined || !isHealthy(on)) return true
-  const peers = peersToReach(seen, host).split(' ')
+  const peers = peersToReach(observed, host).split(' ')
   if (peers[0] === '') return true
   const named = namedAddresses(cluster, on) || '[0-9A-F]+'
   return peers.some((peer) => {

@@ -16,14 +16,14 @@ export interface RejectedSource {
 /** Only the peers see the address from which a member connects, so ask their journals if a connection is missing. */
 export async function readRejectedSources(
   { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
-  seen: ObservedState,
+  observed: ObservedState,
   wire: ReadonlyMap<NodeName, ObservedWire>,
 ): Promise<RejectedSource[]> {
   const isMissing = [...wire.values()].some(
     ({ metrics }) => metrics.kind === 'read' && [...metrics.metrics.activePeers.values()].includes(0),
   )
   if (!isMissing) return []
-  const running = reachedHosts(seen).filter(([, on]) => on.process !== undefined)
+  const running = reachedHosts(observed).filter(([, on]) => on.process !== undefined)
   const texts = running.map(async ([name]) => {
     const connection = connections.get(name)
     if (connection?.kind !== 'connected') return ''
@@ -32,15 +32,15 @@ export async function readRejectedSources(
     const result = await runScript(connection.host, script, options).catch(() => undefined)
     return result?.stdout ?? ''
   })
-  return rejectedSources(cluster, seen, (await Promise.all(texts)).join('\n'))
+  return rejectedSources(cluster, observed, (await Promise.all(texts)).join('\n'))
 }
 
 /**
  * Reads lines such as `"10.0.0.9" does not match any of DNSNames ["localhost" "node1"]`, in which the names are those of the certificate.
  * Omits an address that the member's certificate names now: `up` has replaced it, and the line is older.
  */
-export function rejectedSources(cluster: Cluster, seen: ObservedState, journal: string): RejectedSource[] {
-  const hosts = new Map(reachedHosts(seen))
+export function rejectedSources(cluster: Cluster, observed: ObservedState, journal: string): RejectedSource[] {
+  const hosts = new Map(reachedHosts(observed))
   const lines = journal.replaceAll('\\"', '"').matchAll(/"([\da-f.:]+)" does not match any of DNSNames \[([^\]]*)\]/g)
   const found = [...lines].flatMap(([, address = '', names = '']) => {
     const member = cluster.nodes.find(({ name }) => names.includes(`"${name}"`))?.name

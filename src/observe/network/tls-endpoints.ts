@@ -34,7 +34,7 @@ export async function observeWires(
   credentials: Credentials | undefined,
   without?: 'metrics',
 ): Promise<Map<NodeName, ObservedWire>> {
-  const seen = await Promise.all(
+  const observed = await Promise.all(
     cluster.nodes.map(async (node): Promise<[NodeName, ObservedWire][]> => {
       const connection = connections.get(node.name)
       return connection === undefined
@@ -42,7 +42,7 @@ export async function observeWires(
         : [[node.name, await observeWire(cluster, node, connection, { credentials, signal, without })]]
     }),
   )
-  return new Map(seen.flat())
+  return new Map(observed.flat())
 }
 
 /** Connects to the client and peer ports through the host's sshd, or directly if sshd allows no forwarding. */

@@ -64,7 +64,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     addresses: lines('addresses')
       .map(readAddress)
       .filter((address) => address !== undefined)
-      .map((seen) => (isRouteSource(seen, lines('sources')) ? { ...seen, isRouteSource: true } : seen)),
+      .map((observed) => (isRouteSource(observed, lines('sources')) ? { ...observed, isRouteSource: true } : observed)),
     accounts: {
       user: lines('accounts').includes('user'),
       group: lines('accounts').includes('group'),

@@ -28,8 +28,8 @@ export function answerOf(host: ReachedHost, probe: string): Answer | undefined {
 }
 
 /** For `predict`: the state if the host had answered a step's own probe with this text and exit status 0. */
-export function withAnswer(seen: ObservedState, host: string, probe: string, stdout: string): ObservedState {
-  return withHost(seen, host, ({ answers }) => ({ answers: new Map(answers).set(probe, { code: 0, stdout }) }))
+export function withAnswer(observed: ObservedState, host: string, probe: string, stdout: string): ObservedState {
+  return withHost(observed, host, ({ answers }) => ({ answers: new Map(answers).set(probe, { code: 0, stdout }) }))
 }
 
 /** Distinguishes these probes from those of etcd-deploy. */

@@ -16,22 +16,22 @@ export function leadsBack(from: Node, to: Node): boolean {
 }
 
 /** A cluster that began as a single member may still be at a loopback address, where no new member can reach it. */
-export function checkMembersReachable(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
+export function checkMembersReachable(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const node = cluster.nodes.find((each) => each.name === name)
-  const members = cluster.nodes.filter((each) => each.name !== name && mayBeMember(cluster, each, seen))
+  const members = cluster.nodes.filter((each) => each.name !== name && mayBeMember(cluster, each, observed))
   return members.flatMap((member) =>
     node !== undefined && leadsBack(node, member)
       ? refusalOn(member.name, {
           code: 'member-at-loopback',
           message: `${member.name} is at ${member.peer.address}, where ${name} cannot reach it`,
           tried: 'compare the addresses in the inventory',
-          next: `etcd-deploy change-ip ${member.name} ${addressOutside(member, seen)}`,
+          next: `etcd-deploy change-ip ${member.name} ${addressOutside(member, observed)}`,
         })
       : [],
   )
 }
 
-function addressOutside({ name, ssh }: Node, seen: ObservedState): string {
-  const own = reached(seen, name)?.addresses.some(({ address }) => address === ssh.host) === true
+function addressOutside({ name, ssh }: Node, observed: ObservedState): string {
+  const own = reached(observed, name)?.addresses.some(({ address }) => address === ssh.host) === true
   return own && isAddress(ssh.host) && !isLoopbackHost(ssh.host) ? ssh.host : 'ADDRESS'
 }

@@ -4,15 +4,20 @@ import { reached, type ObservedState, type ReachedHost } from '../../observe/sta
 import { isLoopbackHost } from './loopback.ts'
 
 /** Refuses if a host finds itself, or a third host, under the name of another member: as on clones that keep the hosts file of the original. */
-export function peerNameProblems(cluster: Cluster, { name }: Node, on: ReachedHost, seen: ObservedState): Problem[] {
+export function peerNameProblems(
+  cluster: Cluster,
+  { name }: Node,
+  on: ReachedHost,
+  observed: ObservedState,
+): Problem[] {
   return [...(on.peerAddresses ?? [])].flatMap(([other, address]) => {
     const peer = cluster.nodes.find((node) => node.name === other)?.peer
     const whose = isOwn(address, on)
       ? name
-      : cluster.nodes.find((node) => isThirds(address, node, [name, other], seen))?.name
+      : cluster.nodes.find((node) => isThirds(address, node, [name, other], observed))?.name
     // `localhost` is correct in the hosts file and wrong in the inventory, which another check reports.
     if (peer === undefined || isLoopbackHost(peer.address)) return []
-    if (whose === undefined || hasAddress(address, reached(seen, other))) return []
+    if (whose === undefined || hasAddress(address, reached(observed, other))) return []
     const label = peer.address === other ? other : `${peer.address} (${other})`
     return refusalOn(name, {
       code: 'peer-name-wrong',
@@ -27,8 +32,8 @@ function isOwn(address: string, on: ReachedHost): boolean {
   return address.startsWith('127.') || address === '::1' || hasAddress(address, on)
 }
 
-function isThirds(address: string, { name }: Node, both: readonly string[], seen: ObservedState): boolean {
-  return !both.includes(name) && hasAddress(address, reached(seen, name))
+function isThirds(address: string, { name }: Node, both: readonly string[], observed: ObservedState): boolean {
+  return !both.includes(name) && hasAddress(address, reached(observed, name))
 }
 
 function hasAddress(address: string, on: ReachedHost | undefined): boolean {

@@ -22,8 +22,8 @@ export function runsOnDeletedData(cluster: HostCluster, on: ReachedHost): boolea
 }
 
 /** Reasons not to stop or restart members: their data would be lost. `among`: the members that would be stopped. */
-export function checkDeletedData(cluster: Cluster, seen: ObservedState, among?: ReadonlySet<NodeName>): Problem[] {
-  const hosts = reachedHosts(seen)
+export function checkDeletedData(cluster: Cluster, observed: ObservedState, among?: ReadonlySet<NodeName>): Problem[] {
+  const hosts = reachedHosts(observed)
     .filter(([host, on]) => among?.has(host) !== false && runsOnDeletedData(clusterOn(cluster, host), on))
     .map(([host]) => host)
   if (hosts.length === 0) return []
@@ -34,15 +34,16 @@ export function checkDeletedData(cluster: Cluster, seen: ObservedState, among?: 
     tried: `compare the files that etcd has open with ${folders.data.join(' or ')}`,
     next: [
       'save the data now, before any restart: etcd-deploy snapshot save FILE (without its directories, etcd ends by itself within 30 s)',
-      ...waysOn(cluster, hosts, seen),
+      ...waysOn(cluster, hosts, observed),
     ],
   })
 }
 
 /** A replaced member gets its data from the others, also if all of them run on deleted files. */
-function waysOn(cluster: Cluster, hosts: readonly NodeName[], seen: ObservedState): string[] {
+function waysOn(cluster: Cluster, hosts: readonly NodeName[], observed: ObservedState): string[] {
   const canReplace =
-    memberList(seen) !== undefined && hosts.every((host) => checkQuorumToReplace(cluster, host, seen).length === 0)
+    memberList(observed) !== undefined &&
+    hosts.every((host) => checkQuorumToReplace(cluster, host, observed).length === 0)
   if (canReplace)
     return [
       `then rebuild ${hosts.length === 1 ? 'the member' : 'the members, one after the other'}, while the cluster serves:`,

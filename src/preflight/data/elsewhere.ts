@@ -9,14 +9,14 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../../observ
 type DataPaths = Pick<PathsInUse, 'data' | 'wal'>
 
 /** Members whose data is not where the inventory says, because `paths` was edited after they were set up. */
-export function checkDataPaths(cluster: Cluster, seen: ObservedState): Problem[] {
-  const found = reachedHosts(seen).flatMap(([host, on]) => {
+export function checkDataPaths(cluster: Cluster, observed: ObservedState): Problem[] {
+  const found = reachedHosts(observed).flatMap(([host, on]) => {
     const own = clusterOn(cluster, host)
     const now = otherPaths(own, on)
-    return now === undefined ? [] : [{ host, now, wanted: own.paths, runs: on.process !== undefined }]
+    return now === undefined ? [] : [{ host, now, desired: own.paths, runs: on.process !== undefined }]
   })
-  const alike = Map.groupBy(found, ({ now, wanted }) =>
-    [now, wanted].map(({ data, wal = '' }) => `${data}\n${wal}`).join('\n'),
+  const alike = Map.groupBy(found, ({ now, desired }) =>
+    [now, desired].map(({ data, wal = '' }) => `${data}\n${wal}`).join('\n'),
   )
   return [...alike.values()].flatMap((same) => {
     const [first] = same
@@ -58,12 +58,12 @@ function elsewhere(
   const { service } = cluster
   const { data, wal } = clusterOn(cluster, hosts[0] ?? '').paths
   const isData = now.data !== data
-  const [key, is, wanted] = isData ? (['data', now.data, data] as const) : (['wal', now.wal, wal] as const)
+  const [key, is, desired] = isData ? (['data', now.data, data] as const) : (['wal', now.wal, wal] as const)
   const keysNow = [...new Set(hosts.map((host) => pathKey(cluster, host, key)))].join(' and ')
   const ownKeys = differ ? hosts.map((host) => ownPathKey(host, key)).join(' and ') : keysNow
   const who = runs ? 'the running members have' : 'the members have'
   const what = isData ? 'data' : 'write-ahead log'
-  const says = wanted === undefined ? `no longer sets ${ownKeys}` : `sets ${keysNow} to ${wanted}`
+  const says = desired === undefined ? `no longer sets ${ownKeys}` : `sets ${keysNow} to ${desired}`
   const restore =
     is === undefined ? `remove ${keysNow} from the inventory again` : `restore ${ownKeys} in the inventory: '${is}'`
   const line = `[ "$(systemctl show -p MainPID ${service.name})" = MainPID=0 ] && ${moves(now, { data, wal }).join(' && ')}`

@@ -15,7 +15,7 @@ export function dataGone(
   cluster: Cluster,
   name: NodeName,
   host: ReachedHost,
-  { seen, waiting = [] }: { seen: ObservedState; waiting?: readonly NodeName[] },
+  { observed, waiting = [] }: { observed: ObservedState; waiting?: readonly NodeName[] },
 ): Problem[] {
   const own = clusterOn(cluster, name)
   const { data, wal } = own.paths
@@ -34,11 +34,11 @@ export function dataGone(
         : [
             'if a disk is missing or not mounted: mount it and run up again',
             // If other members are healthy, an earlier member has left this directory.
-            ...(reachedHosts(seen).some(([, on]) => isHealthy(on)) ? [] : archivedDataOf(own, host)).map(
+            ...(reachedHosts(observed).some(([, on]) => isHealthy(on)) ? [] : archivedDataOf(own, host)).map(
               (aside) =>
                 `there is data in ${aside}: if an etcd-deploy down was interrupted, the same command finishes it`,
             ),
-            ...ifLost(cluster, name, { seen, waiting }),
+            ...ifLost(cluster, name, { observed, waiting }),
           ],
   })
 }
@@ -47,21 +47,21 @@ export function dataGone(
 function ifLost(
   cluster: Cluster,
   name: NodeName,
-  { seen, waiting }: { seen: ObservedState; waiting: readonly NodeName[] },
+  { observed, waiting }: { observed: ObservedState; waiting: readonly NodeName[] },
 ): string[] {
   const mayHaveData = cluster.nodes.filter((node) => {
-    const host = reached(seen, node.name)
+    const host = reached(observed, node.name)
     return host === undefined || host.process !== undefined || hasMemberData(clusterOn(cluster, node), host)
   })
-  if (!hasQuorum(cluster, seen) && mayHaveData.length < quorumOf(cluster.nodes.length)) {
-    const left = mayHaveData.flatMap((node) => (reached(seen, node.name) === undefined ? [] : [node.name]))
+  if (!hasQuorum(cluster, observed) && mayHaveData.length < quorumOf(cluster.nodes.length)) {
+    const left = mayHaveData.flatMap((node) => (reached(observed, node.name) === undefined ? [] : [node.name]))
     if (left.length > 0) return restoreDataOf(left)
     return [
       'if the data is really lost, too few members are left for a quorum: restore the newest backup with etcd-deploy recover, or run etcd-deploy down and etcd-deploy up for an empty cluster',
     ]
   }
   // A reinstalled host has the data, but no etcd to start.
-  const command = waiting.every((host) => reached(seen, host)?.unit.loaded === true) ? 'start' : 'up'
+  const command = waiting.every((host) => reached(observed, host)?.unit.loaded === true) ? 'start' : 'up'
   return [
     ...(waiting.length === 0
       ? []

@@ -13,15 +13,15 @@ import { reached, reachedHosts, type ObservedState } from '../../observe/state.t
  * with --force-new-cluster lists only itself, whatever the others had committed. The list of a majority is reliable: removing a member
  * needs quorum, so a removed member has no writes that the others lack.
  */
-export function checkNewerData(cluster: Cluster, node: Node, seen: ObservedState): Problem[] {
-  const unlisted = unlistedWithData(cluster, seen)
-  const listed = (memberList(seen) ?? []).filter(({ isLearner }) => !isLearner)
+export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
+  const unlisted = unlistedWithData(cluster, observed)
+  const listed = (memberList(observed) ?? []).filter(({ isLearner }) => !isLearner)
   if (!unlisted.includes(node.name) || listed.length >= quorumOf(listed.length + unlisted.length)) return []
   const { data } = clusterOn(cluster, node).paths
   const { etcdctl, etcdutl } = layoutOf(cluster)
   const tool = atLeast(cluster.version, '3.5') ? etcdutl : etcdctl
   const names = listed.map(({ name, id }) => name || id).join(', ')
-  const revision = reachedHosts(seen).find(([, on]) => isHealthy(on))?.[1].etcd?.status?.revision
+  const revision = reachedHosts(observed).find(([, on]) => isHealthy(on))?.[1].etcd?.status?.revision
   const isStopped = `[ "$(systemctl show -p MainPID ${cluster.service.name})" = MainPID=0 ]`
   return refusalOn(node.name, {
     code: 'data-may-be-newer',
@@ -37,13 +37,13 @@ export function checkNewerData(cluster: Cluster, node: Node, seen: ObservedState
   })
 }
 
-function unlistedWithData(cluster: Cluster, seen: ObservedState): NodeName[] {
-  if (memberList(seen) === undefined) return []
+function unlistedWithData(cluster: Cluster, observed: ObservedState): NodeName[] {
+  if (memberList(observed) === undefined) return []
   return cluster.nodes
     .filter((node) => {
-      const on = reached(seen, node.name)
+      const on = reached(observed, node.name)
       if (on?.formed?.cluster !== cluster.name || !hasMemberData(clusterOn(cluster, node), on)) return false
-      return !mayBeMember(cluster, node, seen)
+      return !mayBeMember(cluster, node, observed)
     })
     .map(({ name }) => name)
 }

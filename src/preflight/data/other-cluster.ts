@@ -30,8 +30,8 @@ export function checkForeignData(
 }
 
 /** Finds hosts whose member belongs to an earlier or later cluster than the one with this ID. Both have the same name and the same CA. */
-export function checkClusterId(seen: ObservedState, clusterId: string): Problem[] {
-  return reachedHosts(seen).flatMap(([host, { etcd, logIds, formed }]) => {
+export function checkClusterId(observed: ObservedState, clusterId: string): Problem[] {
+  return reachedHosts(observed).flatMap(([host, { etcd, logIds, formed }]) => {
     const other = [etcd?.clusterId, logIds?.clusterId, formed?.clusterId].find(
       (id) => id !== undefined && id !== clusterId,
     )

@@ -8,10 +8,10 @@ import { mayBeLost } from '../lost-host.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import type { RemovedMember } from '../../desired/state.ts'
 
-export function checkQuorumToAdd(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
-  const all = voters(withoutNode(cluster, name), seen)
+export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  const all = voters(withoutNode(cluster, name), observed)
   const away = all.filter(({ health }) => health !== 'healthy').map((voter) => voter.name)
-  const dead = away.filter((voter) => isReadOrLost(cluster, voter, seen))
+  const dead = away.filter((voter) => isReadOrLost(cluster, voter, observed))
   return refused(
     mayAdd(all, cluster.version),
     name,
@@ -25,8 +25,8 @@ export function checkQuorumToAdd(cluster: Cluster, name: NodeName, seen: Observe
 }
 
 /** Reasons why a member cannot be removed and added again now: both need a quorum of the others. */
-export function checkQuorumToReplace(cluster: Cluster, name: NodeName, seen: ObservedState): Problem[] {
-  const all = voters(cluster, seen)
+export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  const all = voters(cluster, observed)
   return [
     ...refused(mayRemove(name, all), name, 'cannot be replaced now: it cannot be removed', []),
     ...refused(
@@ -45,21 +45,21 @@ export function checkQuorumToReplace(cluster: Cluster, name: NodeName, seen: Obs
 export function checkQuorumToRemove(
   cluster: Cluster,
   { id, name: called }: Pick<RemovedMember, 'id' | 'name'>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Problem[] {
-  const members = memberList(seen)
-  if (members === undefined) return withoutList(cluster, called, seen)
+  const members = memberList(observed)
+  if (members === undefined) return withoutList(cluster, called, observed)
   const member = members.find((each) => each.id === id)
   if (member === undefined) return []
-  const name = nameOf(cluster, seen, member)
-  const all = voters(cluster, seen)
+  const name = nameOf(cluster, observed, member)
+  const all = voters(cluster, observed)
   const others = all.filter((voter) => voter.name !== name)
   if (others.length === 0) return lastVoter(name, members.length > 1)
   const dead = others.filter(
     (other) =>
       other.health !== 'healthy' &&
       mayRemove(other.name, all).kind === 'may' &&
-      isReadOrLost(cluster, other.name, seen),
+      isReadOrLost(cluster, other.name, observed),
   )
   const unlisted = others.filter((other) => cluster.nodes.every((node) => node.name !== other.name))
   return refused(mayRemove(name, all), name, 'cannot be removed now', [
@@ -69,8 +69,8 @@ export function checkQuorumToRemove(
 }
 
 /** A member is not dead only because its host refuses the login. */
-function isReadOrLost(cluster: Cluster, voter: string, seen: ObservedState): boolean {
-  return seen.hosts.get(voter)?.kind !== 'unreachable' || mayBeLost(cluster, voter, seen)
+function isReadOrLost(cluster: Cluster, voter: string, observed: ObservedState): boolean {
+  return observed.hosts.get(voter)?.kind !== 'unreachable' || mayBeLost(cluster, voter, observed)
 }
 
 function lastVoter(name: string, withLearners: boolean): Problem[] {
@@ -90,9 +90,9 @@ function lastVoter(name: string, withLearners: boolean): Problem[] {
 /**
  * Without quorum, etcd neither returns its member list nor removes a member. The healthy nodes of the inventory show how many are missing.
  */
-export function withoutList(cluster: Cluster, name: NodeName, seen: ObservedState, what = 'removed'): Problem[] {
-  const verdict = mayRemove(name, voters(cluster, seen))
-  const lost = cluster.nodes.map((node) => node.name).filter((each) => mayBeLost(cluster, each, seen))
+export function withoutList(cluster: Cluster, name: NodeName, observed: ObservedState, what = 'removed'): Problem[] {
+  const verdict = mayRemove(name, voters(cluster, observed))
+  const lost = cluster.nodes.map((node) => node.name).filter((each) => mayBeLost(cluster, each, observed))
   const isLost = cluster.nodes.length - lost.length < quorumOf(cluster.nodes.length)
   return refusalOn(name, {
     message: `${name} cannot be ${what} now: no member returns the member list, which needs quorum`,

@@ -11,17 +11,17 @@ import { reached, reachedHosts, type ObservedState } from '../../observe/state.t
 export function guard(
   cluster: Cluster,
   change: Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Problem | undefined {
   const name = change.takesDown ?? ''
-  const corrupt = guardWhileCorrupt(change, seen)
+  const corrupt = guardWhileCorrupt(change, observed)
   if (corrupt !== undefined) return corrupt
-  const verdict = mayTakeDown(name, voters(cluster, seen), learners(cluster, seen))
+  const verdict = mayTakeDown(name, voters(cluster, observed), learners(cluster, observed))
   if (verdict.kind !== 'refused') return undefined
-  const isFull = activeAlarms(seen).some(({ kind }) => kind === 'NOSPACE')
+  const isFull = activeAlarms(observed).some(({ kind }) => kind === 'NOSPACE')
   const because = isFull && verdict.because === 'quorum-would-be-lost' ? 'writes-have-stopped' : verdict.because
   const { code, message, next } = words[because](name)
-  const isSilent = verdict.because === 'not-known' && reachedHosts(seen).every(([, on]) => !isHealthy(on))
+  const isSilent = verdict.because === 'not-known' && reachedHosts(observed).every(([, on]) => !isHealthy(on))
   const problem = errorOn(change.host, {
     code,
     message,
@@ -36,11 +36,11 @@ export function guard(
 /** While the members' data differs, each healthy member may have the right data. */
 export function guardWhileCorrupt(
   { host, what, why, takesDown = '' }: Pick<Change<ObservedState>, 'host' | 'what' | 'why' | 'takesDown'>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Problem | undefined {
-  const alarms = activeAlarms(seen).filter(({ kind }) => kind === 'CORRUPT')
-  if (!isHealthy(reached(seen, takesDown))) return undefined
-  if (reachedHosts(seen).every(([, on]) => !isHealthy(on) || on.etcd?.hidesAlarms === true))
+  const alarms = activeAlarms(observed).filter(({ kind }) => kind === 'CORRUPT')
+  if (!isHealthy(reached(observed, takesDown))) return undefined
+  if (reachedHosts(observed).every(([, on]) => !isHealthy(on) || on.etcd?.hidesAlarms === true))
     return errorOn(host, {
       message: `no member has listed the alarms, and with the alarm CORRUPT ${takesDown} must not be stopped`,
       tried: 'etcdctl alarm list',
@@ -60,10 +60,10 @@ export function guardWhileCorrupt(
 }
 
 /** The same for a stop of the whole cluster, which would restart every healthy member later. */
-export function checkStopWhileCorrupt(seen: ObservedState): Problem[] {
-  if (activeAlarms(seen).length === 0) return []
-  const refusals = reachedHosts(seen).map(([host]) =>
-    guardWhileCorrupt({ host, what: 'stop the whole cluster', why: 'stop was asked for', takesDown: host }, seen),
+export function checkStopWhileCorrupt(observed: ObservedState): Problem[] {
+  if (activeAlarms(observed).length === 0) return []
+  const refusals = reachedHosts(observed).map(([host]) =>
+    guardWhileCorrupt({ host, what: 'stop the whole cluster', why: 'stop was asked for', takesDown: host }, observed),
   )
   const error = refusals.find((refusal) => refusal !== undefined)?.error
   if (error === undefined) return []

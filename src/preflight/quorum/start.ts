@@ -5,13 +5,13 @@ import { memberHost, voters } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 
 /** Members that start without a quorum would only wait for the others. */
-export function checkStartQuorum(cluster: Cluster, seen: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {
-  const all = voters(cluster, seen)
+export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {
+  const all = voters(cluster, observed)
   const running = all.filter(({ name, health }) => health === 'healthy' || runs(name))
   const started = all.filter(({ name }) => !running.some((each) => each.name === name) && isStarted(name))
   const needed = quorumOf(all.length)
   if (running.length + started.length >= needed) return []
-  const absent = cluster.nodes.filter(({ name }) => reached(seen, name) === undefined).map(({ name }) => name)
+  const absent = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined).map(({ name }) => name)
   const others = absent.length === 0 ? '' : ` (not reached: ${absent.join(', ')})`
   return refusal({
     code: 'too-few-to-start',
@@ -30,10 +30,10 @@ export function checkStartQuorum(cluster: Cluster, seen: ObservedState, targets:
   })
 
   function runs(name: string): boolean {
-    return memberHost(cluster, name, seen)?.process !== undefined
+    return memberHost(cluster, name, observed)?.process !== undefined
   }
 
   function isStarted(name: string): boolean {
-    return targets.has(name) && memberHost(cluster, name, seen) !== undefined
+    return targets.has(name) && memberHost(cluster, name, observed) !== undefined
   }
 }

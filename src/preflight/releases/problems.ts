@@ -4,10 +4,10 @@ import { advisoriesOf } from './advisories.ts'
 import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 
-/** Warns once about each wanted or running release that has advisories. */
-export function releaseProblems(wanted: string, seen: ObservedState = { hosts: new Map() }): Problem[] {
-  const running = reachedHosts(seen).flatMap(([, { etcd }]) => etcd?.status?.version ?? [])
-  return [...new Set([wanted, ...running])].flatMap((version) => {
+/** Warns once about each desired or running release that has advisories. */
+export function releaseProblems(desired: string, observed: ObservedState = { hosts: new Map() }): Problem[] {
+  const running = reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.version ?? [])
+  return [...new Set([desired, ...running])].flatMap((version) => {
     const advisories = advisoriesOf(version)
     const fixed = advisories
       .map(({ fixedIn }) => fixedIn)

@@ -46,9 +46,9 @@ async function lendEtcdctl(host: Host, { version }: FoundEtcd, { cluster, emit, 
   const [machine = '', folder = '', hasInstalled] = stdout.split('\n')
   if (hasInstalled === 'installed') return installed
   const architecture = architectureOf(machine) ?? 'amd64'
-  const wanted = { ...cluster, version: version === '' ? cluster.version : version }
+  const desired = { ...cluster, version: version === '' ? cluster.version : version }
   const brought = await bringBinaries({
-    cluster: wanted,
+    cluster: desired,
     architectures: new Set([architecture]),
     download: true,
     emit,

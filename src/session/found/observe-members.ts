@@ -15,11 +15,11 @@ import type { ProbeOf } from '../../observe/probe/parsed.ts'
 export async function observeMembers(
   context: ObserveContext,
   more: readonly ProbeOf[] = [],
-): Promise<{ cluster: Cluster; seen: ObservedState }> {
+): Promise<{ cluster: Cluster; observed: ObservedState }> {
   const { cluster } = context
-  const seen = await observeHosts(context, more)
-  const others = cluster.nodes.filter((node) => runsAsFound(cluster, node, reached(seen, node.name)))
-  if (others.length === 0) return { cluster, seen }
+  const observed = await observeHosts(context, more)
+  const others = cluster.nodes.filter((node) => runsAsFound(cluster, node, reached(observed, node.name)))
+  if (others.length === 0) return { cluster, observed }
   const now = new Date()
   const onLendingError = (host: string, { message }: Error): void =>
     context.emit({
@@ -37,7 +37,7 @@ export async function observeMembers(
   )
   const byName = new Map(found)
   const withFound = { ...cluster, nodes: cluster.nodes.map((node) => byName.get(node.name) ?? node) }
-  return { cluster: withFound, seen: await observeHosts({ ...context, cluster: withFound }, more) }
+  return { cluster: withFound, observed: await observeHosts({ ...context, cluster: withFound }, more) }
 }
 
 /** Our service does not run, but an etcd of another tool uses the data directory of this node. */

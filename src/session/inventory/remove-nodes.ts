@@ -25,7 +25,7 @@ export async function removeFromInventory(
   )
   const paths = [...nodes.map(({ name }) => ['nodes', name]), ...listed]
   const undelivered = { ...session.cluster, deliveries: deliveries.filter((each) => !isRemoved(each)) }
-  const wanted = meaning(nodes.reduce((rest, { name }) => withoutNode(rest, name), undelivered))
+  const desired = meaning(nodes.reduce((rest, { name }) => withoutNode(rest, name), undelivered))
   const { kind } = await changeInventoryFile(session, {
     edit: (source) =>
       paths.reduce<Edited>((last, path) => (last.kind === 'edited' ? removeFromSource(last.text, path) : last), {
@@ -40,7 +40,7 @@ export async function removeFromInventory(
       ...client.advertise,
       ...sans,
     ]),
-    leadsTo: (cluster) => meaning(cluster) === wanted,
+    leadsTo: (cluster) => meaning(cluster) === desired,
     isConfirmed,
     beforeWriting,
   })

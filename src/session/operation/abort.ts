@@ -37,14 +37,14 @@ export async function abortOperation(
   const locks = await takeLocks(context.connections, context.fence, { ...context, probes: () => [] })
   try {
     const signal = AbortSignal.any([session.signal, locks.lost])
-    const seen = await observeHosts({ ...session, signal }, probes)
-    const operation = await recordedOperation(session.state, seen)
+    const observed = await observeHosts({ ...session, signal }, probes)
+    const operation = await recordedOperation(session.state, observed)
     if (operation === undefined) {
       emit({ type: 'note', message: `no ${name} is unfinished, so there is nothing to cancel` })
       return exitCode.done
     }
-    refuse(session, checkUnfinished(operation, isMeant(operation) ? name : undefined, seen))
-    const progress = await progressOf(cluster, operation, seen)
+    refuse(session, checkUnfinished(operation, isMeant(operation) ? name : undefined, observed))
+    const progress = await progressOf(cluster, operation, observed)
     if (progress.kind !== 'nothing')
       throw refusedError({
         code: 'cannot-cancel',

@@ -31,7 +31,7 @@ export interface Needs {
 export async function checkController(
   session: Session,
   record: OperationRecord,
-  seen: ObservedState,
+  observed: ObservedState,
   { leadsTo, pki = false, clientFiles = false, secrets = false }: Needs = {},
 ): Promise<void> {
   const { cluster } = session
@@ -41,7 +41,7 @@ export async function checkController(
   const store = await session.state.openPkiToSign()
   // The run refuses a missing pki/, or creates it before its first change.
   if (store !== undefined) {
-    const issues = leadsTo !== undefined && (await hasDue(session, store, leadsTo, seen))
+    const issues = leadsTo !== undefined && (await hasDue(session, store, leadsTo, observed))
     if (issues || pki || clientFiles) refuseUnwritable(store.folder, 'certificates or facts about the cluster')
     if (issues || (clientFiles && lacksClientLeaf(store))) await store.proveKey()
     if (clientFiles)
@@ -50,7 +50,7 @@ export async function checkController(
   }
   if (leadsTo === undefined) return
   const stages = (await knownOperation(record))?.stages ?? []
-  const members = hostsOf(leadsTo, seen)
+  const members = hostsOf(leadsTo, observed)
   if (inputsOf(stages).binaries) {
     const architectures = new Set(reachedHosts(members).flatMap(([, on]) => on.architecture ?? []))
     await bringBinaries({ ...session, cluster: leadsTo, architectures, download: true })
@@ -59,9 +59,14 @@ export async function checkController(
 }
 
 /** Also throws if the CA or the clocks allow no valid certificate. A repair does not wait for those of clients. */
-async function hasDue({ state, emit }: Session, store: PkiStore, all: Cluster, seen: ObservedState): Promise<boolean> {
-  const cluster = areAllHealthy(all, seen) ? all : { ...all, tls: { ...all.tls, clients: {} } }
-  return (await new ClusterPki({ cluster, state, emit }).toBeMade(store, hostsOf(cluster, seen))).length > 0
+async function hasDue(
+  { state, emit }: Session,
+  store: PkiStore,
+  all: Cluster,
+  observed: ObservedState,
+): Promise<boolean> {
+  const cluster = areAllHealthy(all, observed) ? all : { ...all, tls: { ...all.tls, clients: {} } }
+  return (await new ClusterPki({ cluster, state, emit }).toBeMade(store, hostsOf(cluster, observed))).length > 0
 }
 
 function lacksClientLeaf(store: PkiStore): boolean {

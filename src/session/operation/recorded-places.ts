@@ -34,9 +34,9 @@ export function placeDiffers(cluster: Cluster, name: string, ...places: readonly
 }
 
 /** Reports a recorded member that has another name in the inventory. */
-export function ownerDiffers(cluster: Cluster, name: string, id: string, seen: ObservedState): string[] {
+export function ownerDiffers(cluster: Cluster, name: string, id: string, observed: ObservedState): string[] {
   return cluster.nodes
-    .filter((node) => node.name !== name && id !== '' && memberOfNode(cluster, node.name, seen)?.id === id)
+    .filter((node) => node.name !== name && id !== '' && memberOfNode(cluster, node.name, observed)?.id === id)
     .map((node) => `the record has member ${id} as ${name}, but the inventory has it as ${node.name}`)
 }
 

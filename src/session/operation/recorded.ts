@@ -10,9 +10,9 @@ export interface RecordedOperation {
   /** Returns the stages of the operation, or undefined if the record is incomplete. */
   stages(record: OperationRecord): Promise<KnownOperation | undefined>
   /** Returns what the operation has changed, apart from files that no member uses yet. Without this function, it cannot be cancelled. */
-  progress?(cluster: Cluster, record: OperationRecord, seen: ObservedState): Progress
+  progress?(cluster: Cluster, record: OperationRecord, observed: ObservedState): Progress
   /** Describes members that differ between the record and the inventory. Left out if they cannot differ. */
-  differences?(cluster: Cluster, record: OperationRecord, seen: ObservedState): string[]
+  differences?(cluster: Cluster, record: OperationRecord, observed: ObservedState): string[]
 }
 
 export interface KnownOperation {
@@ -31,14 +31,14 @@ export const nothingChanged: Progress = { kind: 'nothing' }
 /** For an operation that changes the processes of members. `changed`: describes the hosts that it has changed. */
 export function progressOnHosts(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   isChanged: (on: ReachedHost, name: NodeName) => boolean,
   changed: (names: string) => { why: string; next: string[] },
 ): Progress {
-  const names = reachedHosts(seen).flatMap(([name, on]) => (isChanged(on, name) ? [name] : []))
+  const names = reachedHosts(observed).flatMap(([name, on]) => (isChanged(on, name) ? [name] : []))
   if (names.length > 0) return { kind: 'changed', ...changed(names.join(', ')) }
-  const absent = cluster.nodes.map(({ name }) => name).filter((name) => reached(seen, name) === undefined)
-  return absent.length > 0 ? withoutHosts(cluster, absent, seen) : nothingChanged
+  const absent = cluster.nodes.map(({ name }) => name).filter((name) => reached(observed, name) === undefined)
+  return absent.length > 0 ? withoutHosts(cluster, absent, observed) : nothingChanged
 }
 
 export function withoutMemberList(operation: OperationRecord): Progress {
@@ -49,14 +49,14 @@ export function withoutMemberList(operation: OperationRecord): Progress {
   }
 }
 
-export function withoutHosts(cluster: Cluster, names: readonly NodeName[], seen: ObservedState): Progress {
+export function withoutHosts(cluster: Cluster, names: readonly NodeName[], observed: ObservedState): Progress {
   return {
     kind: 'unknown',
     why: `${names.join(', ')} could not be read, so it is unknown what the operation has changed there`,
     next: [
       'run the same command again when the host is reachable',
       ...names
-        .filter((name) => mayBeLost(cluster, name, seen))
+        .filter((name) => mayBeLost(cluster, name, observed))
         .map((name) => `if the host of ${name} is lost permanently: etcd-deploy member remove ${name}`),
     ],
   }

@@ -9,14 +9,22 @@ export async function knownOperation(record: OperationRecord): Promise<KnownOper
   return (await load(record))?.stages(record)
 }
 
-export async function progressOf(cluster: Cluster, record: OperationRecord, seen: ObservedState): Promise<Progress> {
+export async function progressOf(
+  cluster: Cluster,
+  record: OperationRecord,
+  observed: ObservedState,
+): Promise<Progress> {
   const operation = await load(record)
-  if (operation?.progress !== undefined) return operation.progress(cluster, record, seen)
+  if (operation?.progress !== undefined) return operation.progress(cluster, record, observed)
   return { kind: 'changed', why: `${record.name} cannot be cancelled`, next: [finishLine(record)] }
 }
 
-export async function differencesOf(cluster: Cluster, record: OperationRecord, seen: ObservedState): Promise<string[]> {
-  return (await load(record))?.differences?.(cluster, record, seen) ?? []
+export async function differencesOf(
+  cluster: Cluster,
+  record: OperationRecord,
+  observed: ObservedState,
+): Promise<string[]> {
+  return (await load(record))?.differences?.(cluster, record, observed) ?? []
 }
 
 async function load({ name }: OperationRecord): Promise<RecordedOperation | undefined> {

@@ -37,14 +37,14 @@ export interface Operation {
   /** Reads the hosts, for `decide`. */
   observe(): Promise<ObservedState>
   /** Returns the part of another unfinished operation that is suspended until this one has ended. By default, the run is refused. */
-  suspend?(other: OperationRecord, seen: ObservedState): OperationRecord | 'nothing' | 'in the way'
+  suspend?(other: OperationRecord, observed: ObservedState): OperationRecord | 'nothing' | 'in the way'
   /** Plans the run. Returns undefined if there is nothing to do, after it has printed the reason. */
   decide(found: Found): Promise<Plan | undefined>
 }
 
 /** The state before this run. */
 export interface Found {
-  seen: ObservedState
+  observed: ObservedState
   /** The record of the run that this one resumes. */
   own: OperationRecord | undefined
   /** The operation that is suspended until this one has ended. */
@@ -91,12 +91,12 @@ export async function runOperation(
   const { name, cancellation } = operation
   const { emit } = session
   if (options.abort === true && cancellation !== undefined) return abortOperation(session, operation, cancellation)
-  const seen = await operation.observe()
-  const found = { seen, ...(await findRecords(session, operation, seen)) }
+  const observed = await operation.observe()
+  const found = { observed, ...(await findRecords(session, operation, observed)) }
   const plan = await operation.decide(found)
   if (plan === undefined) return exitCode.done
   refuse(session, (await plan.check?.()) ?? [])
-  await checkController(session, plan.record, seen, plan.needs)
+  await checkController(session, plan.record, observed, plan.needs)
   const answers = await plan.ask?.()
 
   let record = { ...plan.record, args: { ...plan.record.args, ...answers } }
@@ -117,7 +117,7 @@ export async function runOperation(
   const now = { ...session, cluster }
   const atPause = async (isPassed: boolean): Promise<boolean> => isPassed && (await plan.mayPass?.(now)) !== false
   emit({ type: 'operation-step', operation: name, step: 'run' })
-  const outcome = await (plan.run?.(now, about) ?? runRecorded(now, options, { ...about, atPause }, seen))
+  const outcome = await (plan.run?.(now, about) ?? runRecorded(now, options, { ...about, atPause }, observed))
   emit({ type: 'operation-step', operation: name, step: 'report' })
   await plan.report(now, outcome, about)
   if (open !== undefined)
@@ -156,21 +156,21 @@ async function keepFirst(session: Session, plan: Plan, record: OperationRecord, 
 async function findRecords(
   session: Session,
   { name, isMeant, suspend }: Operation,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<Pick<Found, 'own' | 'suspended'>> {
   const { cluster } = session
-  const record = await recordedOperation(session.state, seen)
+  const record = await recordedOperation(session.state, observed)
   if (record === undefined) return { own: undefined, suspended: undefined }
   if (record.name === name) {
-    refuse(session, checkUnfinished(record, isMeant?.(record) === false ? undefined : name, seen))
-    refuse(session, await checkRecord(cluster, record, seen))
+    refuse(session, checkUnfinished(record, isMeant?.(record) === false ? undefined : name, observed))
+    refuse(session, await checkRecord(cluster, record, observed))
     return { own: record, suspended: record.suspended }
   }
-  const suspended = suspend?.(record, seen) ?? 'in the way'
+  const suspended = suspend?.(record, observed) ?? 'in the way'
   if (suspended === 'in the way') {
     // The record may be from a host that has missed the end of its cluster.
-    refuse(session, checkEndedMembers(seen, await session.state.openPki()))
-    refuse(session, checkUnfinished(record, undefined, seen))
+    refuse(session, checkEndedMembers(observed, await session.state.openPki()))
+    refuse(session, checkUnfinished(record, undefined, observed))
   }
   return { own: undefined, suspended: typeof suspended === 'string' ? undefined : suspended }
 }
@@ -181,16 +181,16 @@ async function findRecords(
 export async function checkRecord(
   cluster: Cluster,
   operation: OperationRecord,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<Problem[]> {
-  const differences = await differencesOf(cluster, operation, seen)
+  const differences = await differencesOf(cluster, operation, observed)
   if (differences.length === 0) return []
   const error = refusedError({
     code: 'cannot-resume',
     message: `${operation.name} cannot resume: its record and the inventory differ`,
     tried: `compare the record of ${operation.name} with ${cluster.file}`,
     answered: differences.join('\n'),
-    next: nextCommands(operation, await progressOf(cluster, operation, seen)),
+    next: nextCommands(operation, await progressOf(cluster, operation, observed)),
   })
   return [{ error }]
 }

@@ -13,10 +13,10 @@ export async function snapshotBeforeChange(
   without?: string,
 ): Promise<void> {
   const { cluster, emit } = session
-  const seen = await observeHosts(session)
+  const observed = await observeHosts(session)
   // The run will be refused, and each attempt would leave another file.
-  if (needs === 'every host' && reachedHosts(seen).length < cluster.nodes.length) return
-  if (!hasQuorum(cluster, seen)) {
+  if (needs === 'every host' && reachedHosts(observed).length < cluster.nodes.length) return
+  if (!hasQuorum(cluster, observed)) {
     emit({ type: 'warning', message: 'no snapshot was taken, as the cluster has no quorum' })
     return
   }

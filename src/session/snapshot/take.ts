@@ -22,16 +22,16 @@ export async function takeSnapshot(
 ): Promise<SavedSnapshot & { mayLackWrites?: true }> {
   refuseExisting(file)
   const { connections } = context
-  const { cluster, seen } = await observeMembers(context)
+  const { cluster, observed } = await observeMembers(context)
   const nodes = cluster.nodes.filter((node) => node.name !== without)
-  const { mayLackWrites, ...from } = healthiest({ ...cluster, nodes }, seen)
+  const { mayLackWrites, ...from } = healthiest({ ...cluster, nodes }, observed)
   const { name } = from.node
   if (mayLackWrites)
     context.emit({
       type: 'warning',
       message: `the cluster has no quorum: the snapshot has the data of ${name}, which may lack the last writes`,
     })
-  warnOfV2Keys(context, seen)
+  warnOfV2Keys(context, observed)
   const host = hostOf(connections, name)
   const named = { id: 'snapshot', what: `save a snapshot through ${name}` }
   const onProgress = (done: number, total: number): void =>
@@ -53,16 +53,16 @@ interface Choice {
  * Returns the healthy voter with the most recent data. Uses the leader only if no other voter is healthy. Without quorum, none is healthy, but
  * each that answers still gives a snapshot: it may be the only way to a new cluster with this data.
  */
-export function healthiest(cluster: Cluster, seen: ObservedState): Choice {
+export function healthiest(cluster: Cluster, observed: ObservedState): Choice {
   const voters = cluster.nodes
     .flatMap((node) => {
-      const on = reached(seen, node.name)
+      const on = reached(observed, node.name)
       const status = on?.etcd?.status
       return on === undefined || status === undefined || status.isLearner ? [] : [{ node, on, status }]
     })
     .toSorted((a, b) => Number(isLeader(a.on)) - Number(isLeader(b.on)) || applied(b.on) - applied(a.on))
   const best = voters.find(({ on }) => isHealthy(on)) ?? voters[0]
-  if (best === undefined) throw noVoter(cluster, seen)
+  if (best === undefined) throw noVoter(cluster, observed)
   return { node: best.node, sizeBytes: best.status.dbSizeBytes, mayLackWrites: !isHealthy(best.on) }
 }
 
@@ -71,8 +71,8 @@ function applied(on: ReachedHost): number {
   return Number(status?.raftAppliedIndex ?? status?.raftIndex ?? 0n)
 }
 
-function noVoter(cluster: Cluster, seen: ObservedState): DeployError {
-  const all = voters(cluster, seen)
+function noVoter(cluster: Cluster, observed: ObservedState): DeployError {
+  const all = voters(cluster, observed)
   const healthy = all.filter((voter) => voter.health === 'healthy').length
   return new DeployError({
     code: 'no-snapshot-source',

@@ -8,7 +8,7 @@ import { cluster, host } from '../observe/samples.ts'
 import { openState } from '../../../src/state/state.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
-const seen = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)] as const)) }
+const observed = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)] as const)) }
 const dayMs = 86_400_000
 let folder: string
 
@@ -22,20 +22,20 @@ async function storeOf({ caDaysAgo, endsInDays }: { caDaysAgo: number; endsInDay
   const made = new Date(Date.now() - caDaysAgo * dayMs)
   const store = await createPki(folder, of.name, { ...of.tls, caYears: 1 }, made)
   const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} })
-  const wanted = pki.due(store, seen)
+  const desired = pki.due(store, observed)
   const notBefore = new Date(Date.now() - 2 * dayMs)
-  const issued = wanted.map((request) => ({ ...request, notBefore, days: 2 + endsInDays }))
+  const issued = desired.map((request) => ({ ...request, notBefore, days: 2 + endsInDays }))
   return { store, pki, issue: () => store.issue(issued) }
 }
 
 test('a certificate is only due once it has expired', async () => {
   const valid = await storeOf({ caDaysAgo: 10, endsInDays: 1 })
   await valid.issue()
-  expect(valid.pki.due(valid.store, seen)).toEqual([])
+  expect(valid.pki.due(valid.store, observed)).toEqual([])
   rmSync(folder, { recursive: true })
   const over = await storeOf({ caDaysAgo: 10, endsInDays: -1 })
   await over.issue()
-  const due = over.pki.due(over.store, seen)
+  const due = over.pki.due(over.store, observed)
   expect(due.map(({ name, kind }) => `${name} ${kind}`).toSorted()).toEqual(
     [...of.nodes.flatMap(({ name }) => [`${name} peer`, `${name} server`]), 'admin client'].toSorted(),
   )
@@ -58,7 +58,7 @@ test('up replaces a revoked certificate of a member, with which it could not con
   const serial = store.leaf('node2', 'peer')?.serial ?? ''
   const revocation = { serial, revokedAt: new Date().toISOString(), reason: 'unspecified' as const }
   await store.revoke([revocation], { thisUpdate: new Date(), nextUpdate: new Date(Date.now() + dayMs) })
-  expect(pki.due(store, seen)).toEqual([])
+  expect(pki.due(store, observed)).toEqual([])
   const up = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, replacesRevoked: true })
-  expect(up.due(store, seen).map(({ name, kind }) => `${name} ${kind}`)).toEqual(['node2 peer'])
+  expect(up.due(store, observed).map(({ name, kind }) => `${name} ${kind}`)).toEqual(['node2 peer'])
 })

@@ -19,12 +19,12 @@ const key: DesiredFile = {
   content: bytesContent(Buffer.from('-----KEY sesame')),
 }
 
-function seen(files: Record<string, ObservedFile>): ObservedState {
+function observed(files: Record<string, ObservedFile>): ObservedState {
   return { hosts: new Map([['node1', { ...stopped(cluster(), 'node1'), files: new Map(Object.entries(files)) }]]) }
 }
 
 const change = (files: Record<string, ObservedFile>, wants: DesiredFile[]) =>
-  putFiles(seen(files), 'node1', 'install', wants)
+  putFiles(observed(files), 'node1', 'install', wants)
 const previousKey: ObservedFile = { ...onceInstalled(key), sha256: 'of another', text: 'previous sesame' }
 
 describe('the printed difference', () => {
@@ -59,7 +59,7 @@ test.each<[string, Partial<ObservedFile> | undefined, string]>([
 })
 
 test('the predicted files do not differ from the desired ones', () => {
-  const before = seen({ '/k': previousKey })
+  const before = observed({ '/k': previousKey })
   const after = putFiles(before, 'node1', 'install', [key, settings]).predict(before)
   const on = after.hosts.get('node1')
   expect(on?.kind === 'reached' && differing(on, [key, settings])).toEqual([])

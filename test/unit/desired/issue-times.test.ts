@@ -8,7 +8,7 @@ const dayMs = 86_400_000
 const now = Date.UTC(2026, 10, 20)
 
 /** Hosts whose clocks are ahead of the controller's by these numbers of days. */
-function seen(...aheadDays: number[]): ObservedState {
+function observed(...aheadDays: number[]): ObservedState {
   const clock = (days: number) => ({ hostMs: now + days * dayMs, earliestMs: now - 50, latestMs: now })
   return {
     hosts: new Map(aheadDays.map((days, index) => [`node${index + 1}`, host(of, 'node1', { clock: clock(days) })])),
@@ -44,10 +44,10 @@ test.each<[string, number[], number, RegExp | undefined]>([
   ['one host is behind, and gets an earlier certificate', [0, 0, -400], 365, undefined],
   ['two of three hosts are behind, and get earlier certificates', [-40, -40, 0], 365, undefined],
 ])('%s', (_, aheadDays, days, expected) => {
-  const check = () => refuseWrongClock(seen(...aheadDays), days)
+  const check = () => refuseWrongClock(observed(...aheadDays), days)
   if (expected !== undefined) return expect(check).toThrow(expect.objectContaining({ message: expect.stringMatching(expected) as string, exitCode: 3 })) // prettier-ignore
   expect(check).not.toThrow()
-  const { notBefore, daysFrom = notBefore } = issueTimes(seen(...aheadDays), now, days)
+  const { notBefore, daysFrom = notBefore } = issueTimes(observed(...aheadDays), now, days)
   const end = daysFrom.getTime() + days * dayMs
   for (const each of [0, ...aheadDays]) {
     expect(notBefore.getTime()).toBeLessThan(now + each * dayMs)
@@ -57,7 +57,7 @@ test.each<[string, number[], number, RegExp | undefined]>([
 
 test('no certificate is issued if the CA is not valid yet by the clock of a host, and the error names the host', () => {
   const ca = { notBefore: new Date(now - 10 * dayMs) }
-  expect(() => refuseClockBefore(ca, seen(0, -9, 400), now)).not.toThrow()
+  expect(() => refuseClockBefore(ca, observed(0, -9, 400), now)).not.toThrow()
   const refusal = expect.objectContaining({ host: 'node2', answered: expect.stringMatching(/^clock 2025-/) as string })
-  expect(() => refuseClockBefore(ca, seen(0, -400, 0), now)).toThrow(refusal as Error)
+  expect(() => refuseClockBefore(ca, observed(0, -400, 0), now)).toThrow(refusal as Error)
 })

@@ -13,14 +13,14 @@ import { openState } from '../../../src/state/state.ts'
 const app = { name: 'app', kind: 'client' } as const
 let of: Cluster
 let store: PkiStore
-let seen: ObservedState
+let observed: ObservedState
 
 beforeEach(async () => {
   const folder = await mkdtemp(join(tmpdir(), 'etcd-deploy-pki-'))
   const inventory = cluster({ tls: { mode: 'mutual', clients: { app: { cn: 'app' }, other: { cn: 'other' } } } })
   of = { ...inventory, pki: { ...inventory.pki, dir: folder } }
-  seen = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
-  store = await new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).write(undefined, seen, {
+  observed = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
+  store = await new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).write(undefined, observed, {
     kind: 'bootstrap',
     token: 't',
   })
@@ -32,7 +32,7 @@ test('a renewal skips revoked clients', async () => {
   expect(isClientRevoked(store, app)).toBe(true)
   const renewal = { kinds: new Set(['client'] as const) }
   const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, renewal })
-  const due = pki.due((await pki.open()) ?? store, seen)
+  const due = pki.due((await pki.open()) ?? store, observed)
   expect(due.map(({ name }) => name)).toEqual(['admin', 'other'])
 })
 
@@ -43,7 +43,7 @@ test('a new CA issues no certificate for a revoked client', async () => {
   await store.issueFrom(to)
   await store.trustOnly([to])
   expect(from).not.toBe(to)
-  const due = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).due(store, seen)
+  const due = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).due(store, observed)
   expect(due.map(({ name, kind }) => `${name} ${kind}`)).toContain('other client')
   expect(due.map(({ name }) => name)).not.toContain('app')
 })

@@ -5,15 +5,15 @@ import { desiredMembers } from '../../../src/desired/build-members.ts'
 import type { Formation } from '../../../src/desired/formation.ts'
 
 /** The desired state of these hosts, with placeholders for certificates. The binaries are already installed. */
-export function wanted(
+export function desiredState(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   formation: Formation,
   { downloaded = true } = {},
 ): DesiredState {
   const members = desiredMembers({
     cluster,
-    seen,
+    observed,
     formation,
     store: undefined,
     due: [],

@@ -33,7 +33,7 @@ export function fewHosts(names: readonly string[], more: Partial<RunContext> = {
     loseLock: (name) => losing.get(name)?.(new Error(`the lock of ${name} is lost`)),
     provider: {
       probes: () => [{ name: 'word', script: { text: 'look' } }],
-      see: (readings) =>
+      observedFrom: (readings) =>
         new Map(
           [...readings].flatMap(([name, on]) => (on.kind === 'read' ? [[name, on.outputs['word']?.stdout ?? '']] : [])),
         ),
@@ -97,8 +97,8 @@ export function fewHosts(names: readonly string[], more: Partial<RunContext> = {
 
 /** Changes the word of every host to `new`. */
 export function renewing(how: { takesDown?: true } = {}): Stage<null, Read> {
-  const next = (_: null, seen: Read): Change<Read>[] =>
-    [...seen]
+  const next = (_: null, observed: Read): Change<Read>[] =>
+    [...observed]
       .filter(([, word]) => word !== 'new')
       .map(([host]) => ({
         host,
@@ -112,6 +112,6 @@ export function renewing(how: { takesDown?: true } = {}): Stage<null, Read> {
   return {
     name: 'renewed',
     steps: [{ name: 'renew', next }],
-    reached: (_, seen) => [...seen.values()].every((word) => word === 'new'),
+    reached: (_, observed) => [...observed.values()].every((word) => word === 'new'),
   }
 }

@@ -10,8 +10,8 @@ const refusal = (allowable: boolean): Problem => ({ error, ...(allowable && { al
 
 /** Refuses to take a host down while another one is sick. */
 function refusesWhileSick(hosts: FewHosts, allowable = false): void {
-  hosts.provider.guard = ({ host }, _, seen) =>
-    [...seen].some(([name, word]) => name !== host && word === 'sick') ? refusal(allowable) : undefined
+  hosts.provider.guard = ({ host }, _, observed) =>
+    [...observed].some(([name, word]) => name !== host && word === 'sick') ? refusal(allowable) : undefined
 }
 
 describe('the quorum check reads the hosts again', () => {
@@ -33,7 +33,7 @@ describe('the quorum check reads the hosts again', () => {
       const hosts = fewHosts(['a', 'b', 'c'])
       refusesWhileSick(hosts)
       hosts.provider.prepare = async (_, { purpose }) => {
-        if (purpose === 'glance' || hosts.now.get('c') === 'sick') return null
+        if (purpose === 'compare' || hosts.now.get('c') === 'sick') return null
         vi.setSystemTime(Date.now() + 60_000)
         hosts.now.set('c', 'sick')
         return null
@@ -54,9 +54,9 @@ describe('the quorum check reads the hosts again', () => {
         },
       })
       const observedByGuard: (string | undefined)[] = []
-      hosts.provider.guard = (_, _want, seen) => {
-        observedByGuard.push(seen.get('a'))
-        return seen.get('a') === 'worse' ? refusal(false) : refusal(true)
+      hosts.provider.guard = (_, _want, observed) => {
+        observedByGuard.push(observed.get('a'))
+        return observed.get('a') === 'worse' ? refusal(false) : refusal(true)
       }
       await expect(converge([renewing({ takesDown: true })], hosts.provider, hosts.context)).rejects.toBe(error)
       expect(observedByGuard).toEqual(['old', 'worse'])
@@ -100,8 +100,8 @@ test('--on limits which hosts are changed, but the quorum check sees all hosts',
   const hosts = fewHosts(['a', 'b', 'c'])
   const observedByGuard: string[][] = []
   const checked: string[][] = []
-  hosts.provider.guard = (_, _want, seen) => void observedByGuard.push([...seen.keys()])
-  hosts.provider.check = (seen) => (checked.push([...seen.keys()]), [])
+  hosts.provider.guard = (_, _want, observed) => void observedByGuard.push([...observed.keys()])
+  hosts.provider.check = (observed) => (checked.push([...observed.keys()]), [])
   await converge([renewing({ takesDown: true })], hosts.provider, { ...hosts.context, on: new Set(['b']) })
   expect(Object.fromEntries(hosts.now)).toEqual({ a: 'old', b: 'new', c: 'old' })
   expect(observedByGuard).toEqual([['a', 'b', 'c']])

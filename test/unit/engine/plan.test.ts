@@ -14,7 +14,7 @@ function change(host: string, what: string, takesDown?: true): Change<Things> {
     ...(takesDown && { takesDown: host }),
     script: { text: ':' },
     timeoutMs: 1,
-    predict: (seen) => ({ ...seen, [host]: [...(seen[host] ?? []), what] }),
+    predict: (observed) => ({ ...observed, [host]: [...(observed[host] ?? []), what] }),
   }
 }
 
@@ -23,8 +23,8 @@ function step(what: string, options: { takesDown?: true; barrier?: true; needs?:
   return {
     name: what,
     ...(barrier && { barrier }),
-    next: (_, seen) =>
-      Object.entries(seen)
+    next: (_, observed) =>
+      Object.entries(observed)
         .filter(([, done]) => !done.includes(what) && (needs === undefined || done.includes(needs)))
         .map(([host]) => change(host, what, takesDown)),
   }
@@ -66,14 +66,17 @@ describe('all waves', () => {
   })
 
   test('fail with the name of a change whose prediction is wrong', () => {
-    const forever: Step<null, Things> = { name: 'x', next: () => [{ ...change('a', 'x'), predict: (seen) => seen }] }
+    const forever: Step<null, Things> = {
+      name: 'x',
+      next: () => [{ ...change('a', 'x'), predict: (observed) => observed }],
+    }
     expect(() => allWaves({ steps: [forever] }, null, nothing)).toThrow('x on a is planned again and again')
   })
 })
 
 describe('the next stage of an operation', () => {
   const stages = ['trust both', 'new leaves', 'trust the new'].map((name): Stage<null, readonly string[]> => {
-    return { name, steps: [], reached: (_, seen) => seen.includes(name) }
+    return { name, steps: [], reached: (_, observed) => observed.includes(name) }
   })
 
   test.for([

@@ -115,7 +115,10 @@ describe('an operation of two stages with a pause', () => {
       ['b', ['both']],
     ])
     const [first, last] = stages as [Stage<null, ObservedState>, Stage<null, ObservedState>]
-    const begun = { ...last, begun: (_: null, seen: ObservedState) => [...seen.values()].flat().includes('new') }
+    const begun = {
+      ...last,
+      begun: (_: null, observed: ObservedState) => [...observed.values()].flat().includes('new'),
+    }
     const passed = { ...first, reached: () => true }
     const outcome = await converge([passed, begun], provider(), context({ operation: true }))
     expect(outcome.pausedAt).toBeUndefined()
@@ -167,8 +170,9 @@ describe('a run', () => {
     const normal = provider()
     const losing: Provider<null, ObservedState> = {
       ...normal,
-      see: (readings) => new Map([...normal.see(readings)].filter(([host, held]) => host === 'a' || held.length === 0)),
-      check: (seen) => (seen.has('b') ? [] : [{ error: new DeployError({ message: 'lost b' }) }]),
+      observedFrom: (readings) =>
+        new Map([...normal.observedFrom(readings)].filter(([host, held]) => host === 'a' || held.length === 0)),
+      check: (observed) => (observed.has('b') ? [] : [{ error: new DeployError({ message: 'lost b' }) }]),
     }
     await expect(converge(stages, losing, context())).rejects.toThrow('lost b')
   })
@@ -206,14 +210,14 @@ const restarting: Stage<null, ObservedState> = {
 }
 
 function all(word: string) {
-  return (_: null, seen: ObservedState): boolean => [...seen.values()].every((held) => held.includes(word))
+  return (_: null, observed: ObservedState): boolean => [...observed.values()].every((held) => held.includes(word))
 }
 
 function step(word: string, how: { takesDown?: true; forgets?: true } = {}): Step<null, ObservedState> {
   return {
     name: word,
-    next: (_, seen) =>
-      [...seen]
+    next: (_, observed) =>
+      [...observed]
         .filter(([, held]) => !held.includes(word))
         .map(([host]): Change<ObservedState> => ({
           host,
@@ -230,7 +234,7 @@ function step(word: string, how: { takesDown?: true; forgets?: true } = {}): Ste
 function provider(): Provider<null, ObservedState> {
   return {
     probes: () => [{ name: 'words', script: { text: 'look' } }],
-    see: (readings) =>
+    observedFrom: (readings) =>
       new Map(
         [...readings].flatMap(([host, reading]) =>
           reading.kind === 'read' ? [[host, words.get(host) ?? []] as const] : [],

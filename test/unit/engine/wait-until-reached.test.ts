@@ -12,11 +12,11 @@ function needingMember(hosts: FewHosts, failedProbes: number): Stage<null, Read>
     ...renewing(),
     steps: renewing().steps.map((step) => ({
       ...step,
-      next: (want, seen) => (probes <= failedProbes ? [] : step.next(want, seen)),
+      next: (desired, observed) => (probes <= failedProbes ? [] : step.next(desired, observed)),
     })),
-    reached: (_, seen) => {
+    reached: (_, observed) => {
       probes = hosts.commands.filter((command) => command === 'read a').length
-      return seen.get('a') === 'new'
+      return observed.get('a') === 'new'
     },
     waitUntilReached: true,
   }

@@ -30,9 +30,9 @@ describe('values are converted to etcd’s own form', () => {
       'InitialCorruptCheck=true,LeaseCheckpoint=false',
     ],
     ['auth-token', 'jwt,pub-key=/etc/jwt.pub,sign-method=RS256', 'jwt,pub-key=/etc/jwt.pub,sign-method=RS256'],
-  ])('%s: %j', (name, value, wanted) => {
+  ])('%s: %j', (name, value, desired) => {
     expect(checkSettings({ [name]: value }, '3.6.16')).toEqual({
-      values: { [name]: wanted },
+      values: { [name]: desired },
       problems: [],
       warnings: [],
     })

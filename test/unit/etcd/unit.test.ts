@@ -11,10 +11,10 @@ import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 
 const of = cluster({ paths: { data: '/srv/data', wal: '/srv/wal' } })
 
-function linesOf(wanted: Cluster, systemd = 252): string[] {
-  const [node] = wanted.nodes
+function linesOf(desired: Cluster, systemd = 252): string[] {
+  const [node] = desired.nodes
   if (node === undefined) throw new Error('a node')
-  return unitText(clusterOn(wanted, node), node, systemd).split('\n')
+  return unitText(clusterOn(desired, node), node, systemd).split('\n')
 }
 
 describe('the unit', () => {

@@ -19,12 +19,12 @@ test.each([
 })
 
 test('counts an alarm of several members once, and ignores old alarms of a member without quorum', () => {
-  const seen = {
+  const observed = {
     hosts: new Map([
       ['node1', withErrors(['alarm:CORRUPT '])],
       ['node2', withErrors(['alarm:CORRUPT '])],
       ['node3', withErrors(['memberID:1 alarm:NOSPACE '], false)],
     ]),
   }
-  expect(activeAlarms(seen)).toEqual([{ memberId: '0', kind: 'CORRUPT' }])
+  expect(activeAlarms(observed)).toEqual([{ memberId: '0', kind: 'CORRUPT' }])
 })

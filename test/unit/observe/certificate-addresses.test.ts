@@ -68,8 +68,8 @@ describe('a VIP that moves between hosts', () => {
   })
 
   test('is in the certificate if the inventory sets it', () => {
-    const wanted = cluster({ tls: { mode: 'mutual', sans: ['10.0.0.100'] } })
-    const [server] = leafRequests(wanted, hosts())
+    const desired = cluster({ tls: { mode: 'mutual', sans: ['10.0.0.100'] } })
+    const [server] = leafRequests(desired, hosts())
     expect(server).toMatchObject({ name: 'node1', kind: 'server' })
     expect(server?.ipAddresses).toContain('10.0.0.100')
   })

@@ -16,7 +16,7 @@ function inventory(addresses: Record<string, string>): Cluster {
 }
 
 /** `answers`: for each node, the name and the ID of the member on the host that SSH reaches. */
-function seen(answers: Record<string, [name: string, id: string]>, members: MemberEntry[] = three): ObservedState {
+function observed(answers: Record<string, [name: string, id: string]>, members: MemberEntry[] = three): ObservedState {
   const hosts = Object.entries(answers).map(([node, [name, memberId]]): [string, ObservedHost] => {
     const process = { executable: '', upS: 9, environment: { ETCD_NAME: name } }
     return [node, host(of, node, { process, etcd: etcd(of, node, { members }, { memberId }) })]
@@ -30,7 +30,7 @@ test.each<[string, Cluster, ObservedState, string[]]>([
   [
     'a node has the address of a member that the inventory lacks',
     inventory({ node1: three_, node2: two }),
-    seen({ node1: ['node3', 'c3'], node2: ['node2', 'b2'] }),
+    observed({ node1: ['node3', 'c3'], node2: ['node2', 'b2'] }),
     [
       'the name node1 and the address 10.0.0.3 belong to two members',
       'correct the address of node1: etcd has it at 10.0.0.1',
@@ -39,7 +39,7 @@ test.each<[string, Cluster, ObservedState, string[]]>([
   [
     'two nodes have each other’s address',
     inventory({ node1: two, node2: one, node3: three_ }),
-    seen({ node1: ['node2', 'b2'], node2: ['node1', 'a1'], node3: ['node3', 'c3'] }),
+    observed({ node1: ['node2', 'b2'], node2: ['node1', 'a1'], node3: ['node3', 'c3'] }),
     [
       'the name node1 and the address 10.0.0.2 belong to two members',
       'correct the address of node1: etcd has it at 10.0.0.1',
@@ -48,7 +48,7 @@ test.each<[string, Cluster, ObservedState, string[]]>([
   [
     'two nodes have each other’s address, but SSH reaches their own hosts',
     inventory({ node1: two, node2: one, node3: three_ }),
-    seen({ node1: ['node1', 'a1'], node2: ['node2', 'b2'], node3: ['node3', 'c3'] }),
+    observed({ node1: ['node1', 'a1'], node2: ['node2', 'b2'], node3: ['node3', 'c3'] }),
     [
       'etcd knows node1 at http://10.0.0.1:2380, the inventory says http://10.0.0.2:2380',
       'correct the address of node1: 10.0.0.2 is the address of node2',
@@ -57,13 +57,13 @@ test.each<[string, Cluster, ObservedState, string[]]>([
   [
     'SSH for one node leads to the host of another',
     of,
-    seen({ node1: ['node3', 'c3'], node2: ['node2', 'b2'], node3: ['node3', 'c3'] }),
+    observed({ node1: ['node3', 'c3'], node2: ['node2', 'b2'], node3: ['node3', 'c3'] }),
     ['SSH for node1 leads to the host of another member, node3', 'correct ssh.host of node1, or its address'],
   ],
   [
     'a dead member beside its replacement of the same name',
     inventory({ node1: one, node2: two, node3: '10.0.0.4' }),
-    seen({ node1: ['node1', 'a1'], node2: ['node2', 'b2'], node3: ['node3', 'd4'] }, [
+    observed({ node1: ['node1', 'a1'], node2: ['node2', 'b2'], node3: ['node3', 'd4'] }, [
       ...three,
       { id: 'd4', name: 'node3', peerUrls: ['http://10.0.0.4:2380'], clientUrls: [], isLearner: false },
     ]),
@@ -75,7 +75,7 @@ test.each<[string, Cluster, ObservedState, string[]]>([
   [
     'a host runs a copy of another member’s data',
     of,
-    seen(
+    observed(
       { node1: ['node1', 'a1'], node2: ['node2', 'b2'], node3: ['node3', 'a1'] },
       three.map((member) => (member.id === 'a1' ? { ...member, name: 'node3' } : member)),
     ),
@@ -114,7 +114,7 @@ test('without quorum, nothing is written to a host that has the member of anothe
 
 test('reports a conflict once if it concerns several targets', () => {
   const wrong = inventory({ node1: '10.0.0.9', node2: one, node3: three_ })
-  const from = seen(
+  const from = observed(
     { node3: ['node3', 'c3'] },
     three.filter(({ id }) => id !== 'b2'),
   )

@@ -52,8 +52,8 @@ describe('the health of voters', () => {
   test('a node with the address of another member does not let that member count twice', () => {
     const wrong = cluster({ nodes: { node1: { address: '10.0.0.3' }, ...stay } })
     const hosts = { node1: host(of, 'node1', { etcd: etcd(of, 'node3') }), node2: host(of, 'node2') }
-    const seen = { hosts: new Map(Object.entries(hosts)) }
-    expect(voters(wrong, seen)).toEqual([
+    const observed = { hosts: new Map(Object.entries(hosts)) }
+    expect(voters(wrong, observed)).toEqual([
       { name: 'a1', health: 'unknown' },
       { name: 'node2', health: 'healthy' },
       { name: 'node3', health: 'unknown' },
@@ -66,13 +66,13 @@ describe('the health of voters', () => {
       { id: 'd4', name: 'node3', peerUrls: ['http://10.0.0.4:2380'], clientUrls: [], isLearner: false },
     ]
     const on = (name: string, memberId: string) => host(of, name, { etcd: etcd(of, name, { members }, { memberId }) })
-    const seen = {
+    const observed = {
       hosts: new Map(
         [on('node1', 'a1'), on('node2', 'b2'), on('node3', 'd4')].map((each, index) => [`node${index + 1}`, each]),
       ),
     }
     const replaced = cluster({ nodes: { node1: { address: '10.0.0.1' }, ...stay, node3: { address: '10.0.0.4' } } })
-    expect(voters(replaced, seen)).toEqual([
+    expect(voters(replaced, observed)).toEqual([
       { name: 'node1', health: 'healthy' },
       { name: 'node2', health: 'healthy' },
       { name: 'c3', health: 'unknown' },
@@ -83,13 +83,13 @@ describe('the health of voters', () => {
   test('without a member list, one host that answers for two nodes counts for the node whose name its member has', () => {
     const process = { executable: '', upS: 9, environment: { ETCD_NAME: 'node3' } }
     const there = host(of, 'node3', { process, etcd: etcd(of, 'node3', { members: undefined }) })
-    const seen = {
+    const observed = {
       hosts: new Map([
         ['node1', there],
         ['node2', stopped(of, 'node2')],
         ['node3', there],
       ]),
     }
-    expect(voters(of, seen).map(({ health }) => health)).toEqual(['unknown', 'down', 'healthy'])
+    expect(voters(of, observed).map(({ health }) => health)).toEqual(['unknown', 'down', 'healthy'])
   })
 })

@@ -134,13 +134,13 @@ export function metrics(up: Record<string, number>, parts: Partial<MemberMetrics
 /** Three members without problems, except for the given changes. */
 export function reading(
   hosts: Record<string, ObservedHost> = {},
-  parts: Partial<Omit<StatusReading, 'seen'>> = {},
+  parts: Partial<Omit<StatusReading, 'observed'>> = {},
 ): StatusReading {
   const of = parts.cluster ?? cluster()
   const all = of.nodes.map(({ name }): [string, ObservedHost] => [name, hosts[name] ?? host(of, name)])
   return {
     cluster: of,
-    seen: { hosts: new Map(all) },
+    observed: { hosts: new Map(all) },
     wire: new Map([
       ['node1', metrics({ b2: 1, c3: 1 })],
       ['node2', metrics({ a1: 1, c3: 1 })],

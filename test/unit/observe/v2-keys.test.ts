@@ -48,7 +48,7 @@ test.each<[string, string, string, Partial<ReachedHost>, string[]]>([
 ])('%s', (_, first, second, more, keys) => {
   const node1 = host(of, 'node1', { v2: readV2Keys(first) })
   const node2 = host(of, 'node2', { v2: readV2Keys(second), ...more })
-  expect(v2KeysOf(reading({ node1, node2 }).seen)).toEqual(keys)
+  expect(v2KeysOf(reading({ node1, node2 }).observed)).toEqual(keys)
 })
 
 test('the sentence names a few keys, as text', () => {

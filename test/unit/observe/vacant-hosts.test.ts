@@ -9,7 +9,7 @@ const wrong = cluster({
   nodes: { node1: { address: '10.0.0.9' }, node2: { address: '10.0.0.2' }, node3: { address: '10.0.0.3' } },
 })
 
-function seen(node1: ObservedHost): ObservedState {
+function observed(node1: ObservedHost): ObservedState {
   const node2 = host(of, 'node2', { etcd: etcd(of, 'node2', { members }) })
   return {
     hosts: new Map([
@@ -22,7 +22,7 @@ function seen(node1: ObservedHost): ObservedState {
 const empty = { ...stopped(of, 'node1'), files: new Map(), dataEntries: [] }
 
 test('a wrong address leads to a host without a member, while the member runs elsewhere', () => {
-  const [found, ...more] = vacantHosts(wrong, seen(empty))
+  const [found, ...more] = vacantHosts(wrong, observed(empty))
   expect([found?.node.name, found?.member.id, more]).toEqual(['node1', 'a1', []])
   expect(vacantHostProblem(wrong, found!, 'or …').error).toMatchObject({
     host: 'node1',
@@ -36,9 +36,9 @@ test.each<[string, ObservedHost]>([
   ['the member runs there', host(of, 'node1')],
   ['no host answers', away],
 ])('a host is not vacant if %s', (_, node1) => {
-  expect(vacantHosts(wrong, seen(node1))).toEqual([])
+  expect(vacantHosts(wrong, observed(node1))).toEqual([])
 })
 
 test('a host at the address that etcd knows has lost its data and is not vacant', () => {
-  expect(vacantHosts(of, seen(empty))).toEqual([])
+  expect(vacantHosts(of, observed(empty))).toEqual([])
 })

@@ -46,7 +46,7 @@ const memberFolder: ObservedFile = {
   modifiedS: 0,
 }
 
-function seen(...traces: Traces[]): ObservedState {
+function observed(...traces: Traces[]): ObservedState {
   return { hosts: new Map(traces.map((each, index) => [`node${index + 1}`, traced(each)])) }
 }
 
@@ -61,31 +61,36 @@ function decide(...args: Parameters<typeof decideFormation>) {
 
 describe('finds whether to start, resume or skip a bootstrap', () => {
   test.each<[string, ObservedState, Remembered | undefined, Formation]>([
-    ['no trace of a cluster: a random token', seen({}, {}, {}), undefined, bootstrap('fresh')],
-    ['settings on one host: their token', seen({}, { token: 'begun' }, {}), undefined, bootstrap('begun')],
-    ['data on some hosts', seen({ token: 'begun', data: true }, { token: 'begun' }, {}), undefined, bootstrap('begun')],
+    ['no trace of a cluster: a random token', observed({}, {}, {}), undefined, bootstrap('fresh')],
+    ['settings on one host: their token', observed({}, { token: 'begun' }, {}), undefined, bootstrap('begun')],
+    [
+      'data on some hosts',
+      observed({ token: 'begun', data: true }, { token: 'begun' }, {}),
+      undefined,
+      bootstrap('begun'),
+    ],
     [
       'all members started, but no record yet',
-      seen(...['a', 'b', 'c'].map((): Traces => ({ token: 'begun', data: true, wasReady: true }))),
+      observed(...['a', 'b', 'c'].map((): Traces => ({ token: 'begun', data: true, wasReady: true }))),
       undefined,
       bootstrap('begun'),
     ],
     [
       'a token without data is replaced',
-      seen({ token: 'begun', data: true }, { token: 'other' }, {}),
+      observed({ token: 'begun', data: true }, { token: 'other' }, {}),
       undefined,
       bootstrap('begun'),
     ],
     [
       'one host has a record',
-      seen({ data: true, clusterId: 'cc' }, { data: true }, { data: true }),
+      observed({ data: true, clusterId: 'cc' }, { data: true }, { data: true }),
       undefined,
       formed('host'),
     ],
-    ['pki/ has a record', seen({ data: true }, { data: true }, { data: true }), pki, formed('pki')],
+    ['pki/ has a record', observed({ data: true }, { data: true }, { data: true }), pki, formed('pki')],
     [
       'pki/ and hosts have the same record',
-      seen(...Array.from({ length: 3 }, (): Traces => ({ data: true, clusterId: 'cc' }))),
+      observed(...Array.from({ length: 3 }, (): Traces => ({ data: true, clusterId: 'cc' }))),
       pki,
       formed('pki'),
     ],
@@ -96,7 +101,9 @@ describe('finds whether to start, resume or skip a bootstrap', () => {
 
 test('suggests an interrupted down if missing data was renamed', () => {
   const aside = { ...traced({}), dataEntries: ['member.2026-11-21T120000Z'] }
-  const hosts = { hosts: new Map([...seen({ data: true, clusterId: 'cc' }, { data: true }).hosts, ['node3', aside]]) }
+  const hosts = {
+    hosts: new Map([...observed({ data: true, clusterId: 'cc' }, { data: true }).hosts, ['node3', aside]]),
+  }
   const decided = decide(of, hosts, pki, 'fresh')
   expect('refused' in decided && decided.refused[0]?.next).toContainEqual(
     'there is data in /var/lib/etcd/member.2026-11-21T120000Z: if an etcd-deploy down was interrupted, the same command finishes it',
@@ -104,8 +111,8 @@ test('suggests an interrupted down if missing data was renamed', () => {
 })
 
 test.each<[string, ObservedState, RegExp]>([
-  ['a quorum has its data', seen({ data: true, clusterId: 'cc' }, { data: true }, {}), /member replace/],
-  ['too few members have their data', seen({ data: true, clusterId: 'cc' }, {}, {}), /etcd-deploy recover/],
+  ['a quorum has its data', observed({ data: true, clusterId: 'cc' }, { data: true }, {}), /member replace/],
+  ['too few members have their data', observed({ data: true, clusterId: 'cc' }, {}, {}), /etcd-deploy recover/],
 ])('advises how to recover lost data if %s', (_, hosts, way) => {
   const decided = decide(of, hosts, pki, 'fresh')
   expect('refused' in decided && decided.refused[0]?.next.join('\n')).toMatch(way)
@@ -113,60 +120,60 @@ test.each<[string, ObservedState, RegExp]>([
 
 describe('refuses, with a reason for each host', () => {
   test.each<[string, ObservedState, Remembered | undefined, string[], RegExp]>([
-    ['one member wiped', seen({ data: true, clusterId: 'cc' }, {}, { data: true }), pki, ['node2'], /data is gone/],
+    ['one member wiped', observed({ data: true, clusterId: 'cc' }, {}, { data: true }), pki, ['node2'], /data is gone/],
     [
       'one member wiped, with its record',
-      seen({ data: true, clusterId: 'cc' }, { data: true }, {}),
+      observed({ data: true, clusterId: 'cc' }, { data: true }, {}),
       undefined,
       ['node3'],
       /data is gone/,
     ],
-    ['all wiped, but pki/ has a record', seen({}, {}, {}), pki, ['node1', 'node2', 'node3'], /data is gone/],
+    ['all wiped, but pki/ has a record', observed({}, {}, {}), pki, ['node1', 'node2', 'node3'], /data is gone/],
     [
       'one member without its WAL',
-      seen({ data: true, clusterId: 'cc' }, { data: 'no WAL' }, { data: true }),
+      observed({ data: true, clusterId: 'cc' }, { data: 'no WAL' }, { data: true }),
       pki,
       ['node2'],
       /data is gone/,
     ],
     [
       'all wiped, but one host has a record',
-      seen({ clusterId: 'cc' }, {}, {}),
+      observed({ clusterId: 'cc' }, {}, {}),
       undefined,
       ['node1', 'node2', 'node3'],
       /data is gone/,
     ],
     [
       'another cluster id than in pki/',
-      seen({ data: true, clusterId: 'other' }, { data: true }, { data: true }),
+      observed({ data: true, clusterId: 'other' }, { data: true }, { data: true }),
       pki,
       ['node1'],
       /cluster with ID other, but this cluster has ID cc/,
     ],
     [
       'data not created by etcd-deploy',
-      seen({ data: true }, {}, {}),
+      observed({ data: true }, {}, {}),
       undefined,
       ['node1'],
       /etcd-deploy did not create/,
     ],
     [
       "data under another cluster's settings",
-      seen({ data: true, token: 't', owner: 'other' }, {}, {}),
+      observed({ data: true, token: 't', owner: 'other' }, {}, {}),
       undefined,
       ['node1'],
       /etcd-deploy did not create/,
     ],
     [
       'data of two bootstraps',
-      seen({ data: true, token: 'a' }, { data: true, token: 'b' }, {}),
+      observed({ data: true, token: 'a' }, { data: true, token: 'b' }, {}),
       undefined,
       ['node1', 'node2'],
       /etcd-deploy did not create/,
     ],
     [
       'only one of three members still has its data',
-      seen({ token: 'a', data: true, wasReady: true }, { token: 'a', wasReady: true }, { token: 'a' }),
+      observed({ token: 'a', data: true, wasReady: true }, { token: 'a', wasReady: true }, { token: 'a' }),
       undefined,
       ['node2', 'node3'],
       /data is gone/,
@@ -184,7 +191,7 @@ describe('refuses, with a reason for each host', () => {
     ['the parent directory of its data', ['/var/lib'], {}],
     ['its WAL', ['/wal'], { paths: { wal: '/wal/etcd' } }],
   ])('refuses a bootstrap if the file system for %s is not mounted', (_, fstab, inventory) => {
-    const hosts = seen({}, { fstab }, {})
+    const hosts = observed({}, { fstab }, {})
     const decided = decide(cluster(inventory), hosts, undefined, 'fresh')
     const refused = 'refused' in decided ? decided.refused : []
     expect(refused).toMatchObject([{ host: 'node2', exitCode: 3, message: expect.stringMatching(/is not mounted/) }])
@@ -192,7 +199,7 @@ describe('refuses, with a reason for each host', () => {
   })
 
   test('a bootstrap ignores other file systems, and all of them if the data exists', () => {
-    const hosts = seen(
+    const hosts = observed(
       { fstab: ['/srv', '/var/lib/etcdx'] },
       { token: 'begun', data: true, fstab: ['/var/lib/etcd'] },
       {},
@@ -225,7 +232,7 @@ describe('refuses, with a reason for each host', () => {
   })
 
   test('names an unmounted file system as the first cause of missing data', () => {
-    const hosts = seen({ data: true }, { fstab: ['/', '/var/lib/etcd'] }, { data: true })
+    const hosts = observed({ data: true }, { fstab: ['/', '/var/lib/etcd'] }, { data: true })
     const decided = decide(of, hosts, pki, 'fresh')
     const [error] = 'refused' in decided ? decided.refused : []
     expect(error?.next).toEqual([
@@ -236,7 +243,7 @@ describe('refuses, with a reason for each host', () => {
 
 test('without data for a quorum, a new cluster is formed with the data that is left', () => {
   const next = (...traces: Traces[]) => {
-    const decided = decide(of, seen(...traces), pki, 'fresh')
+    const decided = decide(of, observed(...traces), pki, 'fresh')
     return 'refused' in decided ? decided.refused[0]?.next.join('\n') : undefined
   }
   expect(next({}, {}, { data: true })).toMatch(/form a new cluster with the data of node3: etcd-deploy recover/)
@@ -245,7 +252,7 @@ test('without data for a quorum, a new cluster is formed with the data that is l
 
 test('if no member is healthy, members with data must start before the other one can be replaced', () => {
   const refusedOf = (node1: ReachedHost): readonly string[] => {
-    const hosts = new Map([...seen({}, {}, { data: true }).hosts, ['node1', node1] as const])
+    const hosts = new Map([...observed({}, {}, { data: true }).hosts, ['node1', node1] as const])
     const decided = decide(of, { hosts }, pki, 'fresh')
     return ('refused' in decided ? decided.refused : []).flatMap(({ next }) => next)
   }
@@ -262,7 +269,10 @@ describe('data that belongs to another account', () => {
     const header = `# Managed by etcd-deploy for cluster ${of.name}; x`
     if (user !== undefined) files.set(at.unit, file(`${header}\n[Service]\nUser=${user}\nGroup=etcd\n`))
     const other = { ...traced({}), dataEntries: ['member'], files, logIds: { clusterId, memberId: 'a1' } }
-    const hosts = new Map([...seen({ data: true, clusterId: 'cc' }, { data: true }).hosts, ['node3', other] as const])
+    const hosts = new Map([
+      ...observed({ data: true, clusterId: 'cc' }, { data: true }).hosts,
+      ['node3', other] as const,
+    ])
     return decide(of, { hosts }, pki, 'fresh')
   }
 

@@ -26,11 +26,11 @@ async function made(name: string, tls: Record<string, unknown>): Promise<{ of: C
   const inventory = cluster({ cluster: name, tls: { mode: 'mutual', ...tls } })
   const of = { ...inventory, pki: { ...inventory.pki, dir: folder } }
   const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} })
-  return { of, store: await pki.write(undefined, seen(of, {}), { kind: 'bootstrap', token: 't' }) }
+  return { of, store: await pki.write(undefined, observed(of, {}), { kind: 'bootstrap', token: 't' }) }
 }
 
 /** Hosts whose clocks are behind the controller's. */
-function seen(of: Cluster, behindMs: Record<string, number>): ObservedState {
+function observed(of: Cluster, behindMs: Record<string, number>): ObservedState {
   const now = Date.now()
   return {
     hosts: new Map(
@@ -43,7 +43,7 @@ function seen(of: Cluster, behindMs: Record<string, number>): ObservedState {
 }
 
 test.each([0, 4, -60])('a clock that is %i minutes behind accepts its certificate', (minutes) => {
-  expect(validityProblems(fresh.of, seen(fresh.of, { node2: minutes * minuteMs }), fresh.store)).toEqual([])
+  expect(validityProblems(fresh.of, observed(fresh.of, { node2: minutes * minuteMs }), fresh.store)).toEqual([])
 })
 
 test('an expired CA stops the run at once, with the command that replaces it', () => {
@@ -57,7 +57,7 @@ test('an expired CA stops the run at once, with the command that replaces it', (
 })
 
 test('a clock before the start of the certificate stops up, with one message for its host', () => {
-  const [problem, ...more] = validityProblems(fresh.of, seen(fresh.of, { node2: 6 * minuteMs }), fresh.store)
+  const [problem, ...more] = validityProblems(fresh.of, observed(fresh.of, { node2: 6 * minuteMs }), fresh.store)
   expect(problem).toMatchObject({ error: { host: 'node2', exitCode: 1 } })
   expect(problem?.error.message).toMatch(/by the host's clock, its certificate is not valid yet/)
   expect(problem?.warning).toBeUndefined()
@@ -66,7 +66,7 @@ test('a clock before the start of the certificate stops up, with one message for
 
 test('issues no certificate if a clock is before the start of the CA', async () => {
   const { of, store } = await made('behind', {})
-  const behind = seen(of, { node2: 48 * 60 * minuteMs })
+  const behind = observed(of, { node2: 48 * 60 * minuteMs })
   const renewal = { kinds: new Set(['server', 'peer', 'client'] as const) }
   const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, renewal })
   const renewed = pki.write(await pki.open(), behind, { kind: 'bootstrap', token: 't' })
@@ -91,18 +91,18 @@ test('warns about revoked certificates of members, with the command, but not abo
     reason: 'unspecified' as const,
   }))
   await store.revoke(revocations, { thisUpdate: new Date(), nextUpdate: new Date(Date.now() + 1e9) })
-  const [problem, ...more] = validityProblems(of, seen(of, {}), store)
+  const [problem, ...more] = validityProblems(of, observed(of, {}), store)
   expect(problem).toMatchObject({ warning: true, error: { next: ['etcd-deploy rotate-certs'] } })
   expect(problem?.error.message).toMatch(/revoked.*: node2 \(peer\)$/)
   expect(more).toEqual([])
   // A restart does not replace them, so it is refused
-  const refused = validityProblems(of, seen(of, {}), store, new Set(['node2']))
+  const refused = validityProblems(of, observed(of, {}), store, new Set(['node2']))
   expect(refused).toEqual([{ error: expect.objectContaining({ exitCode: 3 }) as unknown }])
-  expect(validityProblems(of, seen(of, {}), store, new Set(['node1']))).toMatchObject([{ warning: true }])
+  expect(validityProblems(of, observed(of, {}), store, new Set(['node1']))).toMatchObject([{ warning: true }])
 })
 
 test('warns about certificates that expire soon, with the command', () => {
-  const [problem, ...more] = validityProblems(short.of, seen(short.of, {}), short.store)
+  const [problem, ...more] = validityProblems(short.of, observed(short.of, {}), short.store)
   expect(problem).toMatchObject({ warning: true, error: { next: ['etcd-deploy rotate-certs'] } })
   for (const name of ['node1 (server)', 'node3 (peer)', 'admin (client)'])
     expect(problem?.error.message).toContain(name)
@@ -111,7 +111,7 @@ test('warns about certificates that expire soon, with the command', () => {
 
 test('reports nothing for an unreachable host, without pki/ and without TLS', () => {
   expect(validityProblems(fresh.of, { hosts: new Map([['node1', away]]) }, fresh.store)).toEqual([])
-  expect(validityProblems(fresh.of, seen(fresh.of, { node2: 6 * minuteMs }), undefined)).toEqual([])
+  expect(validityProblems(fresh.of, observed(fresh.of, { node2: 6 * minuteMs }), undefined)).toEqual([])
   const off = cluster({ tls: { mode: 'off' } })
-  expect(validityProblems(off, seen(off, { node2: 6 * minuteMs }), fresh.store)).toEqual([])
+  expect(validityProblems(off, observed(off, { node2: 6 * minuteMs }), fresh.store)).toEqual([])
 })

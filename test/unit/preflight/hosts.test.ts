@@ -37,14 +37,14 @@ function file(text = '', type: ObservedFile['type'] = 'file'): ObservedFile {
 
 function found(
   node1: ObservedHost,
-  { formed = false, cluster: wanted = of }: { formed?: boolean; cluster?: Cluster } = {},
+  { formed = false, cluster: desired = of }: { formed?: boolean; cluster?: Cluster } = {},
 ) {
   const hosts = new Map<string, ObservedHost>([
     ['node1', node1],
     ['node2', plain('node2')],
     ['node3', plain('node3')],
   ])
-  return preflight(wanted, { hosts }, { isFormed: formed })
+  return preflight(desired, { hosts }, { isFormed: formed })
 }
 
 const now = plain('node2').clock.hostMs

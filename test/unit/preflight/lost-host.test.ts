@@ -14,7 +14,7 @@ const refused: ObservedHost = {
 const toNode3 = '0100000A:9C40 0300000A:094C 01'
 
 /** node1 serves, and has these connections to its peers. */
-function seen(others: Record<string, ObservedHost>, peerConnections: string[] = []): ObservedState {
+function observed(others: Record<string, ObservedHost>, peerConnections: string[] = []): ObservedState {
   const node1 = host(of, 'node1', { etcd: etcd(of, 'node1', { members, peerConnections }) })
   return { hosts: new Map<string, ObservedHost>([['node1', node1], ...Object.entries(others)]) }
 }
@@ -22,15 +22,15 @@ function seen(others: Record<string, ObservedHost>, peerConnections: string[] = 
 const node2 = host(of, 'node2', { etcd: etcd(of, 'node2', { members }) })
 
 test('a host may be lost if neither it nor its member answers', () => {
-  expect(mayBeLost(of, 'node3', seen({ node2, node3: away }))).toBe(true)
-  expect(mayBeLost(of, 'node3', seen({ node2, node3: away }, [toNode3]))).toBe(false)
-  expect(mayBeLost(of, 'node3', seen({ node2, node3: refused }))).toBe(false)
-  expect(mayBeLost(of, 'node2', seen({ node2, node3: away }))).toBe(false)
+  expect(mayBeLost(of, 'node3', observed({ node2, node3: away }))).toBe(true)
+  expect(mayBeLost(of, 'node3', observed({ node2, node3: away }, [toNode3]))).toBe(false)
+  expect(mayBeLost(of, 'node3', observed({ node2, node3: refused }))).toBe(false)
+  expect(mayBeLost(of, 'node2', observed({ node2, node3: away }))).toBe(false)
 })
 
 describe('advice that gives up a member or the cluster', () => {
   test.each<[string, ObservedState, string]>([
-    ['replaces or removes the member of a lost host', seen({ node2, node3: away }), 'member replace node3'],
+    ['replaces or removes the member of a lost host', observed({ node2, node3: away }), 'member replace node3'],
     [
       'gives up a cluster without quorum',
       {
@@ -58,10 +58,10 @@ describe('advice that gives up a member or the cluster', () => {
   })
 
   test.each<[string, ObservedState]>([
-    ['one host refuses the login', seen({ node2, node3: refused })],
-    ['two hosts refuse the login', seen({ node2: refused, node3: refused })],
+    ['one host refuses the login', observed({ node2, node3: refused })],
+    ['two hosts refuse the login', observed({ node2: refused, node3: refused })],
     ['all hosts refuse the login', { hosts: new Map(['node1', 'node2', 'node3'].map((name) => [name, refused])) }],
-    ['another member is connected to the host', seen({ node2, node3: away }, [toNode3])],
+    ['another member is connected to the host', observed({ node2, node3: away }, [toNode3])],
   ])('is not given if %s', (_, state) => {
     expect(waysWithout(of, 'node3', state)).toEqual([])
   })

@@ -5,7 +5,7 @@ import type { Cluster } from '../../../src/inventory/model.ts'
 import { membershipProblems } from '../../../src/preflight/membership.ts'
 import type { ObservedFile } from '../../../src/observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 import { errorsOf } from '../errors-of.ts'
 
 const of = cluster()
@@ -21,8 +21,8 @@ function problems(inventory: Cluster, members: MemberEntry[] = memberEntries(of)
 
 function inventory(nodes: Record<string, unknown>, parts: Record<string, unknown> = {}): Cluster {
   const three = { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' }, node3: { address: '10.0.0.3' } }
-  const wanted = Object.fromEntries(Object.entries({ ...three, ...nodes }).filter(([, node]) => node !== undefined))
-  return cluster({ ...parts, nodes: wanted })
+  const desired = Object.fromEntries(Object.entries({ ...three, ...nodes }).filter(([, node]) => node !== undefined))
+  return cluster({ ...parts, nodes: desired })
 }
 
 test('reports nothing if the members match the inventory', () => {
@@ -44,8 +44,8 @@ test.each<[string, Cluster, string]>([
   ['an additional node', inventory({ node4: { address: '10.0.0.4' } }), 'etcd-deploy member add node4'],
   ['a missing node', inventory({ node3: undefined }), `${unwanted} node3`],
   ['TLS for a cluster without it', inventory({}, { tls: { mode: 'mutual' } }), 'etcd-deploy tls enable'],
-])('%s is refused, with the command to run', (_, wanted, line) => {
-  const found = problems(wanted)
+])('%s is refused, with the command to run', (_, desired, line) => {
+  const found = problems(desired)
   expect(found.length).toBeGreaterThan(0)
   for (const error of found) expect(error.exitCode).toBe(3)
   expect(found.flatMap(({ next }) => next)).toContain(line)
@@ -63,7 +63,7 @@ test.each<[string, unknown, string]>([
   ['two addresses', { peer: { address: '10.1.0.2' }, client: { address: '10.0.0.9' } }, 'etcd-deploy change-ip'],
 ])('the command for a manual edit contains the whole change, or uses the inventory: %s', (_, node2, line) => {
   const bare = new Map(of.nodes.map(({ name }) => [name, host(of, name)]))
-  const { members } = wanted(of, { hosts: bare }, { kind: 'formed', token: 't', clusterId: 'cc' })
+  const { members } = desiredState(of, { hosts: bare }, { kind: 'formed', token: 't', clusterId: 'cc' })
   const content = members.get('node2')?.env.content
   const text = content?.kind === 'bytes' ? Buffer.from(content.bytes).toString() : expect.fail()
   const env: ObservedFile = { type: 'file', mode: 0o640, owner: 'root', group: 'etcd', size: 1, modifiedS: 0, text }
@@ -126,7 +126,7 @@ test.each<[string, unknown, string]>([
   ['another port', { address: '10.0.0.2', peer: { port: 1 } }, 'etcd-deploy change-ip node2 --peer-port 1'],
 ])('%s is refused without quorum too, because of the settings on the hosts', (_, node2, line) => {
   const bare = { hosts: new Map(of.nodes.map(({ name }) => [name, stopped(of, name)] as const)) }
-  const { members } = wanted(of, bare, { kind: 'formed', token: 't', clusterId: 'cc' })
+  const { members } = desiredState(of, bare, { kind: 'formed', token: 't', clusterId: 'cc' })
   const resting = {
     hosts: new Map(
       of.nodes.map(({ name }) => {

@@ -83,8 +83,8 @@ test('ignores a certificate of another CA on a host that trusts ours', async () 
   const [stray] = await foreign.issue([{ ...leafRequest(), name: 'node1' }])
   const { files } = host(of, 'node1', installed(store).hosts.get('node1'))
   const leaf = textFile(at.serverCert, stray?.certificate.pem ?? '', { mode: 0o640, owner: 'root', group: 'etcd' })
-  const seen = installed(store, { files: new Map([...files, [leaf.path, onceInstalled(leaf)]]) })
-  expect(checkPkiMatch(of, seen, store)).toEqual([])
+  const observed = installed(store, { files: new Map([...files, [leaf.path, onceInstalled(leaf)]]) })
+  expect(checkPkiMatch(of, observed, store)).toEqual([])
 })
 
 test('detects an older copy of pki/ by a CA that it lacks', async () => {

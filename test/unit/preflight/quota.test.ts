@@ -13,7 +13,12 @@ const withQuota = (quota?: string | number): Cluster =>
   cluster(quota === undefined ? {} : { settings: { 'quota-backend-bytes': quota } })
 
 /** All members run with `quota` and have a database of `sizeMiB`. */
-function seen(of: Cluster, sizeMiB: number, quota?: number, others: Record<string, ObservedHost> = {}): ObservedState {
+function observed(
+  of: Cluster,
+  sizeMiB: number,
+  quota?: number,
+  others: Record<string, ObservedHost> = {},
+): ObservedState {
   const environment: Record<string, string> =
     quota === undefined ? {} : { ETCD_QUOTA_BACKEND_BYTES: String(quota * MiB) }
   return {
@@ -84,7 +89,7 @@ test.each<[string, string | number | undefined, number, number | undefined, stri
   ],
 ])('%s', (_, quota, sizeMiB, running, expected) => {
   const of = withQuota(quota)
-  expect(found(of, seen(of, sizeMiB, running))).toEqual(expected)
+  expect(found(of, observed(of, sizeMiB, running))).toEqual(expected)
 })
 
 test('a smaller quota of one node is refused, also if its member does not run or is still to be added', () => {
@@ -96,7 +101,7 @@ test('a smaller quota of one node is refused, also if its member does not run or
     },
   })
   for (const others of [{}, { node3: stopped(of, 'node3') }]) {
-    const [problem, ...more] = quotaProblems(of, seen(of, 150, undefined, others))
+    const [problem, ...more] = quotaProblems(of, observed(of, 150, undefined, others))
     expect(more).toEqual([])
     expect(problem?.warning).toBeUndefined()
     expect(problem?.error).toMatchObject({ host: 'node3', exitCode: 3 })
@@ -106,7 +111,7 @@ test('a smaller quota of one node is refused, also if its member does not run or
 test('a member can be replaced while the database has reached the quota of all members', () => {
   const of = withQuota('100MiB')
   const blank = { node3: stopped(of, 'node3') }
-  expect(found(of, seen(of, 150, 100, blank))).toEqual([expect.stringMatching(/^warning: /)])
+  expect(found(of, observed(of, 150, 100, blank))).toEqual([expect.stringMatching(/^warning: /)])
 })
 
 test.each([
@@ -118,7 +123,7 @@ test.each([
     { cluster: of, emit: () => {}, signal: new AbortController().signal, may },
     openState(of),
   )
-  const messages = provider.check(seen(of, 150, 1024)).map(({ error }) => error.message)
+  const messages = provider.check(observed(of, 150, 1024)).map(({ error }) => error.message)
   expect(messages.some((message) => message.startsWith('the database has'))).toBe(isRefused)
 })
 

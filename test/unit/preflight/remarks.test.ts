@@ -14,8 +14,8 @@ const checksum = '8864b17444ee3d89'
 function remarks(environment: Record<string, string>, env = ''): string[] {
   const files = new Map([file(at.unit, 'unit\n'), file(at.env, env)])
   const on = host(of, 'node2', { files, process: { executable: '', upS: 9, environment } })
-  const seen = { hosts: new Map([['node1', host(of, 'node1')] as const, ['node2', on] as const]) }
-  return memberRemarks(of, seen).map(({ warning, error }) => `${warning} ${error.host}: ${error.message}`)
+  const observed = { hosts: new Map([['node1', host(of, 'node1')] as const, ['node2', on] as const]) }
+  return memberRemarks(of, observed).map(({ warning, error }) => `${warning} ${error.host}: ${error.message}`)
 }
 
 test.each<[string, Record<string, string>, RegExp[]]>([
@@ -42,7 +42,7 @@ test('reports files of a newer etcd-deploy with both versions', () => {
 test('a database that is mostly free space: the remark names the command that returns it', () => {
   const large = (name: string) =>
     host(of, name, { etcd: etcd(of, name, {}, { dbSizeBytes: 500 * 2 ** 20, dbSizeInUseBytes: 2 ** 20 }) })
-  const seen = { hosts: new Map(['node1', 'node2'].map((name) => [name, large(name)])) }
-  const [remark] = memberRemarks(of, seen)
+  const observed = { hosts: new Map(['node1', 'node2'].map((name) => [name, large(name)])) }
+  const [remark] = memberRemarks(of, observed)
   expect(remark?.error.next.join()).toContain('etcd-deploy space --reclaim')
 })

@@ -32,17 +32,17 @@ describe('an unfinished operation', () => {
   })
 
   test('shows how to continue without a host only if that host cannot be read', () => {
-    const seen = { hosts: new Map([['node3', away]]) }
-    expect(checkUnfinished(record, undefined, seen)[0]?.error.next.at(-1)).toBe(
+    const observed = { hosts: new Map([['node3', away]]) }
+    expect(checkUnfinished(record, undefined, observed)[0]?.error.next.at(-1)).toBe(
       'or, if the host of node3 is permanently lost: etcd-deploy member remove node3',
     )
   })
 
   test('shows how to cancel an add, because the new host may be lost', () => {
-    const seen = { hosts: new Map([['node4', away]]) }
+    const observed = { hosts: new Map([['node4', away]]) }
     const nextOf = (name: string) => {
       const finish = `etcd-deploy ${name} node4`
-      return checkUnfinished({ ...record, name, finish, args: { node: 'node4' } }, undefined, seen)[0]?.error.next
+      return checkUnfinished({ ...record, name, finish, args: { node: 'node4' } }, undefined, observed)[0]?.error.next
     }
     expect(nextOf('member add')).toEqual([
       'finish it: etcd-deploy member add node4',
@@ -102,11 +102,13 @@ test('uses the record of the controller, or else that of any host', () => {
 test('if no host has the record any more, another controller has finished the operation', () => {
   const of = cluster()
   const [one, two] = [host(of, 'node1'), host(of, 'node2')]
-  const seen = (...hosts: ObservedHost[]) => ({ hosts: new Map(hosts.map((on, index) => [`node${index + 1}`, on])) })
+  const observed = (...hosts: ObservedHost[]) => ({
+    hosts: new Map(hosts.map((on, index) => [`node${index + 1}`, on])),
+  })
   const placed = { ...record, onHosts: true as const }
-  expect(unfinishedOperation(seen(one, two), placed)).toBeUndefined()
+  expect(unfinishedOperation(observed(one, two), placed)).toBeUndefined()
   // The operation may have just started, or another host may still have its record.
-  expect(unfinishedOperation(seen(one, two), record)).toEqual(record)
-  expect(unfinishedOperation(seen(one, away), placed)).toEqual(placed)
-  expect(unfinishedOperation(seen(one, { ...two, operation: record }), placed)).toEqual(placed)
+  expect(unfinishedOperation(observed(one, two), record)).toEqual(record)
+  expect(unfinishedOperation(observed(one, away), placed)).toEqual(placed)
+  expect(unfinishedOperation(observed(one, { ...two, operation: record }), placed)).toEqual(placed)
 })

@@ -29,7 +29,7 @@ test('uses the ID of a member that has never started, because it has no name', (
 test('never advises to add a member with the name of an existing node', () => {
   const namesake = { ...memberEntries(of)[2]!, id: 'd4', peerUrls: ['http://10.9.9.3:2380'] }
   const node1 = host(of, 'node1', { etcd: etcd(of, 'node1', { members: [...memberEntries(of), namesake] }) })
-  const seen = (node3: ReturnType<typeof host>): ObservedState => ({
+  const observed = (node3: ReturnType<typeof host>): ObservedState => ({
     hosts: new Map([
       ['node1', node1],
       ['node3', node3],
@@ -37,9 +37,9 @@ test('never advises to add a member with the name of an existing node', () => {
   })
   const removal = 'if node3 (10.9.9.3:2380) is dead: etcd-deploy member remove d4'
   const serving = host(of, 'node3', { etcd: etcd(of, 'node3', { members: undefined }) })
-  expect(unlistedMembers(of, seen(serving))).toEqual([namesake])
-  expect(unlistedAdvice(of, seen(serving), namesake)).toEqual([removal])
-  expect(unlistedAdvice(of, seen(stopped(of, 'node3')), namesake)).toEqual([
+  expect(unlistedMembers(of, observed(serving))).toEqual([namesake])
+  expect(unlistedAdvice(of, observed(serving), namesake)).toEqual([removal])
+  expect(unlistedAdvice(of, observed(stopped(of, 'node3')), namesake)).toEqual([
     `if node3 (10.9.9.3:2380) has replaced the node3 of the inventory: correct the address of node3 in ${of.file}`,
     removal,
   ])

@@ -17,11 +17,11 @@ interface Scene {
   revision?: number
   on?: string
   answer?: boolean
-  purpose?: 'glance' | 'plan' | 'apply'
+  purpose?: 'compare' | 'plan' | 'apply'
 }
 
 /** node2 has files of another etcd-deploy. Returns the questions and the number of calls of `prepare`. */
-async function asked({ stages = up.stages, revision = 999, on, answer = true, purpose = 'glance' }: Scene) {
+async function asked({ stages = up.stages, revision = 999, on, answer = true, purpose = 'compare' }: Scene) {
   const questions: string[] = []
   let prepared = 0
   const provider: Pick<EtcdProvider, 'prepare'> = { prepare: () => Promise.resolve(void prepared++) }
@@ -33,9 +33,9 @@ async function asked({ stages = up.stages, revision = 999, on, answer = true, pu
   askBeforeOlderFiles(provider, stages, { cluster: of, ask, emit: () => {}, on: on === undefined ? on : new Set([on]) })
   const text = `# Written by etcd-deploy 9.1.0, revision ${revision}.\n`
   const file = onceInstalled(textFile(env, text, { mode: 0o640, owner: 'root', group: 'etcd' }))
-  const seen = { hosts: new Map([['node2', host(of, 'node2', { files: new Map([[env, file]]) })]]) }
-  const failure = await provider.prepare(seen, { purpose }).catch((error: unknown) => error)
-  if (failure === undefined) await provider.prepare(seen, { purpose: 'apply' })
+  const observed = { hosts: new Map([['node2', host(of, 'node2', { files: new Map([[env, file]]) })]]) }
+  const failure = await provider.prepare(observed, { purpose }).catch((error: unknown) => error)
+  if (failure === undefined) await provider.prepare(observed, { purpose: 'apply' })
   return { questions, prepared, failure }
 }
 

@@ -21,5 +21,5 @@ test.each<[string, ClusterChange, string, object]>([
   const output = { code: 0, stdout: '', firstLineAtMs: 0 }
   const outputs = { host: output, [name]: { ...output, stdout } }
   const reading: HostReading = { kind: 'read', outputs, startedAtMs: 0, endedAtMs: 0 }
-  expect(reached(provider.see(new Map([['node1', reading]])), 'node1')).toMatchObject(fields)
+  expect(reached(provider.observedFrom(new Map([['node1', reading]])), 'node1')).toMatchObject(fields)
 })

@@ -30,7 +30,7 @@ const whole = new Map(
 )
 const space = new Map([['/var/lib/etcd', { freeKiB: 99_999_999, fileSystem: 'ext2/ext3' }]])
 
-function seen(members = memberEntries(of), hosts: Record<string, ObservedHost> = {}): ObservedState {
+function observed(members = memberEntries(of), hosts: Record<string, ObservedHost> = {}): ObservedState {
   const all = of.nodes.map(({ name }): [string, ObservedHost] => [
     name,
     hosts[name] ??
@@ -58,26 +58,26 @@ async function refusals(
 }
 
 test.each<[string, ObservedState]>([
-  ['all members are healthy', seen()],
-  ['its host is unreachable', seen(undefined, { node3: away })],
-  ['its data is lost', seen(undefined, { node3: stopped(of, 'node3') })],
-  ['etcd has removed it already', seen(memberEntries(rest), { node3: stopped(of, 'node3') })],
+  ['all members are healthy', observed()],
+  ['its host is unreachable', observed(undefined, { node3: away })],
+  ['its data is lost', observed(undefined, { node3: stopped(of, 'node3') })],
+  ['etcd has removed it already', observed(memberEntries(rest), { node3: stopped(of, 'node3') })],
 ])('a member can be removed if %s, and only the others have a desired state', async (_, now) => {
   expect(await refusals(now)).toEqual([])
   const provider = await providerOf({ leaves, withoutUnreachable: true })
-  const want = await provider.prepare(now, { purpose: 'plan' })
-  expect([...(want?.members.keys() ?? [])]).toEqual(['node1', 'node2'])
-  expect(want?.leaves).toEqual({ name: 'node3', id: 'c3' })
-  expect(want?.members.get('node1')?.env.content).toMatchObject({ kind: 'bytes' })
-  const { content } = want!.members.get('node1')!.env
+  const desired = await provider.prepare(now, { purpose: 'plan' })
+  expect([...(desired?.members.keys() ?? [])]).toEqual(['node1', 'node2'])
+  expect(desired?.leaves).toEqual({ name: 'node3', id: 'c3' })
+  expect(desired?.members.get('node1')?.env.content).toMatchObject({ kind: 'bytes' })
+  const { content } = desired!.members.get('node1')!.env
   const text = content.kind === 'bytes' ? Buffer.from(content.bytes).toString() : ''
   expect(text).toContain('ETCD_INITIAL_CLUSTER=node1=http://10.0.0.1:2380,node2=http://10.0.0.2:2380\n')
 })
 
 test('the desired state has no removed member, even if the inventory still has it', async () => {
   const provider = await providerOf({ cluster: of, leaves, withoutUnreachable: true })
-  const want = await provider.prepare(seen(), { purpose: 'plan' })
-  expect(want?.cluster.nodes).toEqual(rest.nodes)
+  const desired = await provider.prepare(observed(), { purpose: 'plan' })
+  expect(desired?.cluster.nodes).toEqual(rest.nodes)
 })
 
 test.each([
@@ -101,8 +101,8 @@ test.each([
       ...member,
       peerUrls: member.peerUrls.map((url) => url.replace('http:', 'https:')),
     }))
-    const want = await provider.prepare(seen(secure), { purpose: 'apply' })
-    const files = want?.members.get('node1')?.certificates.flatMap((group) => group.files) ?? []
+    const desired = await provider.prepare(observed(secure), { purpose: 'apply' })
+    const files = desired?.members.get('node1')?.certificates.flatMap((group) => group.files) ?? []
     const certificatesAt = (path: string) => {
       const content = files.find((file) => file.path.endsWith(path))?.content
       return readCertificates(content?.kind === 'bytes' ? Buffer.from(content.bytes).toString() : '')
@@ -122,7 +122,7 @@ test('the host of a removed member is probed only if its address is known', asyn
 })
 
 test('a removal is refused if too few other members are healthy, also when it resumes', async () => {
-  const now = seen(undefined, { node2: { ...stopped(of, 'node2'), files: whole } })
+  const now = observed(undefined, { node2: { ...stopped(of, 'node2'), files: whole } })
   const [error] = await refusals(now)
   expect(error).toMatchObject({ exitCode: 3, answered: 'the others must have 2 healthy, 1 are (not healthy: node2)' })
   // After etcd has removed the member, the others no longer matter.
@@ -132,7 +132,7 @@ test('a removal is refused if too few other members are healthy, also when it re
     addresses: addresses('node1'),
     space,
   })
-  const left = seen(two, { node1: node1After, node2: { ...stopped(of, 'node2'), files: whole }, node3: away })
+  const left = observed(two, { node1: node1After, node2: { ...stopped(of, 'node2'), files: whole }, node3: away })
   expect((await refusals(left)).map(({ message }) => message)).not.toContainEqual(expect.stringContaining('removed'))
 })
 
@@ -142,9 +142,9 @@ test('a removal ignores another member that is not in the inventory, but up refu
     { id: 'd4', name: 'old', peerUrls: ['http://x:2380'], clientUrls: [], isLearner: false },
   ]
   const leaving = await providerOf({ leaves })
-  expect(await leaving.prepare(seen(members), { purpose: 'plan' })).toBeDefined()
+  expect(await leaving.prepare(observed(members), { purpose: 'plan' })).toBeDefined()
   const up = await providerOf({ cluster: of, may: 'form' })
-  await expect(up.prepare(seen(members), { purpose: 'plan' })).rejects.toMatchObject({
+  await expect(up.prepare(observed(members), { purpose: 'plan' })).rejects.toMatchObject({
     message: 'etcd has a member old that the inventory does not have',
     next: expect.arrayContaining(['or, if the member is no longer needed: etcd-deploy member remove old']) as string[],
   })
@@ -161,14 +161,14 @@ test('up warns about a removed member whose host is not cleaned up, unless the h
       .check(now)
       .filter(({ error }) => error.host === 'node3' && /still needs a cleanup/.test(error.message))
   }
-  const left = seen(memberEntries(rest), { node3: away })
+  const left = observed(memberEntries(rest), { node3: away })
   const [problem] = await warnings(rest, left)
   expect(problem).toMatchObject({ warning: true })
   expect(problem?.error.message).toContain('2026-11-20')
   expect(problem?.error.next).toContain('once the host answers: etcd-deploy member remove node3')
   expect(problem?.error.next.join('\n')).toContain('systemctl disable --now etcd')
   // No warning if etcd still has the member, or if the inventory has its node or its address again.
-  expect(await warnings(rest, seen())).toEqual([])
+  expect(await warnings(rest, observed())).toEqual([])
   expect(await warnings(of, left)).toEqual([])
   expect(await warnings({ ...rest, nodes: [...rest.nodes, { ...node3, name: 'node4' }] }, left)).toEqual([])
 })

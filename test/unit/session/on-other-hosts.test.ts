@@ -22,7 +22,7 @@ const whole = new Map(
 )
 const space = new Map([['/var/lib/etcd', { freeKiB: 99_999_999, fileSystem: 'ext2/ext3' }]])
 
-function seen(hosts: Record<string, ObservedHost>): ObservedState {
+function observed(hosts: Record<string, ObservedHost>): ObservedState {
   const all = of.nodes.map(({ name, peer }): [string, ObservedHost] => [
     name,
     hosts[name] ?? host(of, name, { files: whole, addresses: [{ address: peer.address, device: 'eth0' }], space }),
@@ -53,21 +53,21 @@ test.each<[string, ObservedHost]>([
   ['unreachable', away],
   ['stopped because its disk is full', full],
 ])('with --on, another host that is %s refuses nothing', async (_, node3) => {
-  expect(await refusals(seen({ node3 }), { on })).toEqual([])
-  expect(await refusals(seen({ node3 }), { on, may: 'restart' })).toEqual([])
-  expect(await refusals(seen({ node3 }), { on: new Set(['node3']) })).toHaveLength(1)
+  expect(await refusals(observed({ node3 }), { on })).toEqual([])
+  expect(await refusals(observed({ node3 }), { on, may: 'restart' })).toEqual([])
+  expect(await refusals(observed({ node3 }), { on: new Set(['node3']) })).toHaveLength(1)
 })
 
 test.each([
   ['form', 'up'],
   ['restart', 'restart'],
 ] as const)('if a host is away, the message names the command that leaves it out: %s', async (may, command) => {
-  const [error] = await refusals(seen({ node3: away }), { may })
+  const [error] = await refusals(observed({ node3: away }), { may })
   expect(error?.next).toContain(`to leave this host out for now: etcd-deploy ${command} --on node1,node2`)
 })
 
 test('a restart of a reinstalled host is refused, and leads to up', async () => {
-  const now = seen({ node3: { ...stopped(of, 'node3', { loaded: false }), files: whole, space } })
+  const now = observed({ node3: { ...stopped(of, 'node3', { loaded: false }), files: whole, space } })
   const [error, ...more] = await refusals(now, { may: 'restart', on: new Set(['node3']) })
   expect(more).toEqual([])
   expect(error?.next).toEqual(['install and start it: etcd-deploy up --on node3'])
@@ -75,10 +75,10 @@ test('a restart of a reinstalled host is refused, and leads to up', async () => 
 })
 
 test('a foreign etcdctl refuses up, but no restart, which installs none', async () => {
-  const plain = seen({}).hosts.get('node3') as ReachedHost
+  const plain = observed({}).hosts.get('node3') as ReachedHost
   const etcdctl: ObservedFile = { type: 'file', mode: 0o755, owner: 'root', group: 'root', size: 1, modifiedS: 1 }
   const files = new Map<string, ObservedFile>([...whole, ['/usr/local/bin/etcdctl', etcdctl]])
-  const now = seen({ node3: { ...plain, files } })
+  const now = observed({ node3: { ...plain, files } })
   expect(await refusals(now, { may: 'restart' })).toEqual([])
   expect(await refusals(now, { may: 'form' })).toHaveLength(1)
 })
@@ -89,7 +89,7 @@ test('with --on, members with data can be started although another one has lost 
     files: whole,
     formed: undefined,
   })
-  const now = seen({ node1: stopped(of, 'node1'), node2: reinstalled('node2'), node3: reinstalled('node3') })
+  const now = observed({ node1: stopped(of, 'node1'), node2: reinstalled('node2'), node3: reinstalled('node3') })
   const all = await providerOf({ may: 'form' })
   await expect(all.prepare(now, { purpose: 'plan' })).rejects.toMatchObject({
     next: expect.arrayContaining(['start the other members first: etcd-deploy up --on node2,node3']),
@@ -102,7 +102,7 @@ test('with --on, the advice about a host without data comes from the member list
   const others = memberEntries(of).filter(({ name }) => name !== 'node3')
   const member = (name: string): ObservedHost =>
     host(of, name, { files: whole, space, etcd: etcd(of, name, { members: others }) })
-  const now = seen({
+  const now = observed({
     node1: member('node1'),
     node2: member('node2'),
     node3: { ...stopped(of, 'node3', { loaded: false }), formed: undefined },
@@ -115,5 +115,5 @@ test('with --on, auth that another host reports still refuses the change', async
   const refusing = { healthy: false, refusesReads: true, trouble: 'etcdserver: user name is empty' }
   const open = { ...of, tls: { ...of.tls, mode: 'server' as const } }
   const node1 = host(open, 'node1', { files: whole, space, etcd: etcd(open, 'node1', refusing) })
-  expect(await refusals(seen({ node1 }), { cluster: open, on: new Set(['node2']) })).toHaveLength(1)
+  expect(await refusals(observed({ node1 }), { cluster: open, on: new Set(['node2']) })).toHaveLength(1)
 })

@@ -31,12 +31,12 @@ function state(storedMiB: number, { sizeMiB = 2, reclaimedAgoS = 9000, errors = 
       clock: clock(50_000),
       files: new Map([[reclaimedMark(of), file({ modifiedS: 50_000 - reclaimedAgoS })]]),
     })
-  return reading({ node1: running('node1'), node2: running('node2'), node3: down('node3', storedMiB) }).seen
+  return reading({ node1: running('node1'), node2: running('node2'), node3: down('node3', storedMiB) }).observed
 }
 
-function changes(seen: ObservedState, on?: string[]): number | undefined {
-  const want = { cluster: of, on: on && new Set(on) } as DesiredState
-  return insteadOfStart(want, of.nodes[2] as (typeof of.nodes)[number], seen)?.length
+function changes(observed: ObservedState, on?: string[]): number | undefined {
+  const desired = { cluster: of, on: on && new Set(on) } as DesiredState
+  return insteadOfStart(desired, of.nodes[2] as (typeof of.nodes)[number], observed)?.length
 }
 
 test.each([
@@ -46,14 +46,14 @@ test.each([
   ['a file with room starts', state(40), undefined],
   ['a file as large as the others starts', state(61, { sizeMiB: 60 }), undefined],
   ['any file starts during the alarm', state(63, { errors: ['memberID:1 alarm:NOSPACE'] }), undefined],
-])('%s', (_, seen, count) => {
-  expect(changes(seen)).toBe(count)
+])('%s', (_, observed, count) => {
+  expect(changes(observed)).toBe(count)
 })
 
 test('in a stopped cluster a full member waits for the others, unless the quorum needs it', () => {
-  const { seen } = reading({ node1: down('node1', 2), node2: down('node2', 2), node3: down('node3', 63) })
-  expect(changes(seen)).toBe(0)
-  expect(changes(seen, ['node1', 'node3'])).toBeUndefined()
+  const { observed } = reading({ node1: down('node1', 2), node2: down('node2', 2), node3: down('node3', 63) })
+  expect(changes(observed)).toBe(0)
+  expect(changes(observed, ['node1', 'node3'])).toBeUndefined()
 })
 
 test('a member that has missed a larger quota does not start with the old one', () => {
@@ -76,14 +76,15 @@ test('no healthy member is stopped while the alarms are unknown', () => {
   const hiding = (name: string) => host(of, name, { etcd: etcd(of, name, { hidesAlarms: true }) })
   const stop = { host: 'node1', what: 'stop', why: 'asked', takesDown: 'node1' }
   const two = { node1: hiding('node1'), node2: hiding('node2') }
-  expect(guard(of, stop, reading(two).seen)).toBeUndefined()
-  expect(guard(of, stop, reading({ ...two, node3: hiding('node3') }).seen)?.error.exitCode).toBe(3)
+  expect(guard(of, stop, reading(two).observed)).toBeUndefined()
+  expect(guard(of, stop, reading({ ...two, node3: hiding('node3') }).observed)?.error.exitCode).toBe(3)
 })
 
 test('start fails if a member had to start with its full file', () => {
   const process = { executable: '', upS: 1, environment: { ETCD_QUOTA_BACKEND_BYTES: String(64 * MiB) } }
   const after = (sizeMiB: number) =>
-    reading({ node3: host(of, 'node3', { process, etcd: etcd(of, 'node3', {}, { dbSizeBytes: sizeMiB * MiB }) }) }).seen
+    reading({ node3: host(of, 'node3', { process, etcd: etcd(of, 'node3', {}, { dbSizeBytes: sizeMiB * MiB }) }) })
+      .observed
   expect(() => failIfFull(of, state(63), after(63))).toThrow('at the quota')
   expect(() => failIfFull(of, state(63), after(2))).not.toThrow()
 })

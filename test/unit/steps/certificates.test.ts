@@ -7,7 +7,7 @@ import type { CertificateGroup } from '../../../src/desired/certificate-requests
 import type { ObservedState } from '../../../src/observe/state.ts'
 import type { DesiredMember, DesiredState } from '../../../src/desired/state.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
 const at = layoutOf(of)
@@ -18,8 +18,8 @@ const serving = (name: string) => host(of, name, { process: { executable: '', up
 /** node1 leads. */
 const running: ObservedState = { hosts: new Map(names.map((name) => [name, serving(name)])) }
 
-function want(seen: ObservedState, group: (name: string) => CertificateGroup): DesiredState {
-  const all = wanted(of, seen, { kind: 'formed', token: 't', clusterId: 'cc' })
+function desired(observed: ObservedState, group: (name: string) => CertificateGroup): DesiredState {
+  const all = desiredState(of, observed, { kind: 'formed', token: 't', clusterId: 'cc' })
   const members = new Map<string, DesiredMember>()
   for (const [name, member] of all.members) members.set(name, { ...member, certificates: [group(name)] })
   return { ...all, members }
@@ -32,10 +32,10 @@ function group(name: string, issue?: number): CertificateGroup {
 }
 
 /** The hosts of each wave. */
-function waves(seen: ObservedState, wants: DesiredState): string[][] {
-  const next = certificates.next(wants, seen)
+function waves(observed: ObservedState, wants: DesiredState): string[][] {
+  const next = certificates.next(wants, observed)
   if (next.length === 0) return []
-  const after = next.reduce((state, change) => change.predict(state), seen)
+  const after = next.reduce((state, change) => change.predict(state), observed)
   return [next.map((change) => change.host), ...waves(after, wants)]
 }
 
@@ -43,7 +43,7 @@ test('in a running cluster, one follower gets its new certificate first, then al
   expect(
     waves(
       running,
-      want(running, (name) => group(name, 7)),
+      desired(running, (name) => group(name, 7)),
     ),
   ).toEqual([['node2'], ['node1', 'node3']])
 })
@@ -53,13 +53,13 @@ test('one follower is also first during an alarm, when no member counts as healt
     const on = serving(name)
     return { ...on, etcd: on.etcd && { ...on.etcd, healthy: false } }
   }
-  const seen: ObservedState = { hosts: new Map(names.map((name) => [name, unhealthy(name)])) }
-  const wants = want(seen, (name) => group(name, 7))
-  expect(waves(seen, wants)).toEqual([['node2'], ['node1', 'node3']])
+  const observed: ObservedState = { hosts: new Map(names.map((name) => [name, unhealthy(name)])) }
+  const wants = desired(observed, (name) => group(name, 7))
+  expect(waves(observed, wants)).toEqual([['node2'], ['node1', 'node3']])
 })
 
 test('with --on, the first member is one of the selected hosts, because the engine drops all other changes', () => {
-  const wants = want(running, (name) => group(name, 7))
+  const wants = desired(running, (name) => group(name, 7))
   expect(waves(running, { ...wants, on: new Set(['node3']) })).toEqual([['node3']])
 })
 
@@ -67,30 +67,30 @@ test('files without a new certificate are installed on all members at once', () 
   expect(
     waves(
       running,
-      want(running, (name) => group(name)),
+      desired(running, (name) => group(name)),
     ),
   ).toEqual([names])
 })
 
 test('stopped members get their new certificates all at once', () => {
-  const seen: ObservedState = { hosts: new Map(names.map((name) => [name, stopped(of, name)])) }
+  const observed: ObservedState = { hosts: new Map(names.map((name) => [name, stopped(of, name)])) }
   expect(
     waves(
-      seen,
-      want(seen, (name) => group(name, 7)),
+      observed,
+      desired(observed, (name) => group(name, 7)),
     ),
   ).toEqual([names])
 })
 
 test('the others follow once a member serves with a certificate that was issued together with theirs', () => {
-  const wants = want(running, (name) => group(name, 7))
+  const wants = desired(running, (name) => group(name, 7))
   const [first] = certificates.next(wants, running)
   const after = first?.predict(running) ?? running
   expect(certificates.next(wants, after).map((change) => change.host)).toEqual(['node1', 'node3'])
 })
 
 test('the error for a rejected certificate names the rejecting member and the command that rolls back', () => {
-  const wants = want(running, (name) => group(name, 7))
+  const wants = desired(running, (name) => group(name, 7))
   const failure = {
     code: 1,
     stdout: '#@ rejected-by the member at https://10.0.0.3:2379\n',

@@ -38,8 +38,8 @@ function deployed(of: Cluster, { runs = true, data: given }: { runs?: boolean; d
   return { hosts: new Map(hosts) }
 }
 
-function refusals(wanted: Cluster, seen: ObservedState, joins?: string) {
-  const decided = decideFormation(wanted, seen, pki, 'fresh', joins)
+function refusals(desired: Cluster, observed: ObservedState, joins?: string) {
+  const decided = decideFormation(desired, observed, pki, 'fresh', joins)
   return 'refused' in decided
     ? errorsOf(decided.refused).map(({ host: on, message, next }) => ({ on, message, next: next.join('\n') }))
     : []
@@ -183,8 +183,8 @@ describe('members that run on deleted data', () => {
   )
 
   test('without the quorum to rebuild a member, no suggested command deletes the data of another member', () => {
-    const seen = deleted(['node3'])
-    const [refused] = refusals(of, { hosts: new Map(seen.hosts).set('node1', away) })
+    const observed = deleted(['node3'])
+    const [refused] = refusals(of, { hosts: new Map(observed.hosts).set('node1', away) })
     expect(refused?.next.split('\n').at(-1)).toBe('  etcd-deploy snapshot restore --replace FILE')
   })
 
@@ -195,7 +195,10 @@ describe('members that run on deleted data', () => {
   test('are also found if the whole data directory was deleted', () => {
     const { hosts } = deployed(of)
     const on = hosts.get('node3') as ReachedHost
-    const seen = { hosts: new Map(hosts).set('node3', { ...on, files: new Map([...on.files].slice(-1)) }) }
-    expect(refusals(of, seen)[0]).toMatchObject({ on: 'node3', message: expect.stringMatching(/was deleted while/) })
+    const observed = { hosts: new Map(hosts).set('node3', { ...on, files: new Map([...on.files].slice(-1)) }) }
+    expect(refusals(of, observed)[0]).toMatchObject({
+      on: 'node3',
+      message: expect.stringMatching(/was deleted while/),
+    })
   })
 })

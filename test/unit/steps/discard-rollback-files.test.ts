@@ -7,7 +7,7 @@ import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 
 const of = cluster()
 const { env, previousDir } = layoutOf(of)
-const want: DesiredState = {
+const desired: DesiredState = {
   cluster: of,
   formation: { kind: 'formed', token: 't', clusterId: 'cc' },
   members: new Map(),
@@ -27,9 +27,9 @@ test('backups are removed once the member is healthy with the current files', ()
 })
 
 test('removed backups need no further change', () => {
-  const seen = { hosts: new Map([['node1', host(of, 'node1', { files, process: process(running) })]]) }
-  const [change] = discardRollbackFiles.next(want, seen)
-  expect(discardRollbackFiles.next(want, change?.predict(seen) ?? seen)).toEqual([])
+  const observed = { hosts: new Map([['node1', host(of, 'node1', { files, process: process(running) })]]) }
+  const [change] = discardRollbackFiles.next(desired, observed)
+  expect(discardRollbackFiles.next(desired, change?.predict(observed) ?? observed)).toEqual([])
 })
 
 test.each<[string, ReachedHost]>([
@@ -52,7 +52,7 @@ test.each<[string, ReachedHost]>([
 })
 
 function changesOf(on: ReachedHost) {
-  return discardRollbackFiles.next(want, { hosts: new Map([['node1', on]]) })
+  return discardRollbackFiles.next(desired, { hosts: new Map([['node1', on]]) })
 }
 
 function process(environment: Record<string, string>): NonNullable<ReachedHost['process']> {

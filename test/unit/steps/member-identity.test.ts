@@ -25,9 +25,9 @@ test('the quorum check always leaves a healthy majority, even with a wrong inven
   fc.assert(
     fc.property(worlds, (world) => {
       if (!world.isListed || serving(world) < quorumOf(world.hosts.length)) return
-      const [of, seen] = [inventoryOf(world), observed(world)]
+      const [of, state] = [inventoryOf(world), observed(world)]
       for (const { name, ssh } of world.nodes) {
-        if (reached(seen, name) === undefined || mayTakeDown(name, voters(of, seen)).kind === 'refused') continue
+        if (reached(state, name) === undefined || mayTakeDown(name, voters(of, state)).kind === 'refused') continue
         const isSpent = world.hosts[ssh]?.state === 'serves'
         expect(serving(world) - (isSpent ? 1 : 0)).toBeGreaterThanOrEqual(quorumOf(world.hosts.length))
       }
@@ -39,13 +39,13 @@ test('the quorum check always leaves a healthy majority, even with a wrong inven
 test('two nodes never match the same member, even with a wrong inventory', () => {
   fc.assert(
     fc.property(worlds, (world) => {
-      const [of, seen] = [inventoryOf(world), observed(world)]
-      const found = world.nodes.flatMap(({ name }) => memberOfNode(of, name, seen) ?? [])
+      const [of, state] = [inventoryOf(world), observed(world)]
+      const found = world.nodes.flatMap(({ name }) => memberOfNode(of, name, state) ?? [])
       expect(new Set(found.map(({ id }) => id)).size).toBe(found.length)
       for (const { name, at, ssh } of world.nodes) {
-        const member = memberOfNode(of, name, seen)
+        const member = memberOfNode(of, name, state)
         if (member === undefined) continue
-        const reports = reached(seen, name)?.etcd?.status?.memberId
+        const reports = reached(state, name)?.etcd?.status?.memberId
         if (reports !== undefined) expect(reports).toBe(member.id)
         // The member must have the name of the node, or its address. If members for both exist, they must be the same.
         const named = entriesOf(world).filter((each) => each.name === name)

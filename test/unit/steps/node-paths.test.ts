@@ -11,7 +11,7 @@ import { withoutNode } from '../../../src/inventory/without-node.ts'
 import { hostProbe } from '../../../src/observe/probe/host.ts'
 import type { ObservedFile, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
 import { stage, type Playbook } from '../../../src/steps/playbook.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
 
 /** Every node has its own directories, so no change may name those of the cluster. */
@@ -67,7 +67,7 @@ test.each<[string, Pick<Playbook, 'stages'>, ObservedState, Partial<DesiredState
 ])('%s uses the directories of each node', (_, playbook, from, parts) => {
   let now = from
   const scripts = playbook.stages.flatMap((each) => {
-    const changes = allWaves(each, { ...wanted(of, now, formed), ...parts }, now).flat()
+    const changes = allWaves(each, { ...desiredState(of, now, formed), ...parts }, now).flat()
     now = changes.reduce((state, change) => change.predict(state), now)
     return changes.map(({ host: on, what, script }) => ({
       on,

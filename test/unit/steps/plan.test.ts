@@ -11,7 +11,7 @@ import { isHealthy } from '../../../src/observe/members.ts'
 import { runsAsDesired } from '../../../src/desired/compare-process.ts'
 import { reached, withFiles, type ReachedHost, type ObservedState } from '../../../src/observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 
 const [stage] = up.stages
 if (stage === undefined) throw new Error('up has a stage')
@@ -30,11 +30,12 @@ function plainHosts(of: Cluster): ObservedState {
 }
 
 /** Returns all waves of `up` for the observed hosts, and the predicted state after each wave. */
-function walk(of: Cluster, seen: ObservedState, formation: typeof formed | typeof bootstrap = formed) {
-  const waves = allWaves(stage!, wanted(of, seen, formation), seen)
-  const states = [seen]
-  for (const wave of waves) states.push(wave.reduce((state, change) => change.predict(state), states.at(-1) ?? seen))
-  return { waves, states, end: states.at(-1) ?? seen }
+function walk(of: Cluster, observed: ObservedState, formation: typeof formed | typeof bootstrap = formed) {
+  const waves = allWaves(stage!, desiredState(of, observed, formation), observed)
+  const states = [observed]
+  for (const wave of waves)
+    states.push(wave.reduce((state, change) => change.predict(state), states.at(-1) ?? observed))
+  return { waves, states, end: states.at(-1) ?? observed }
 }
 
 /** A cluster that matches its inventory. node1 is the leader, and each member ID is the name of the member. */
@@ -55,23 +56,23 @@ function running(of: Cluster): ObservedState {
 
 test('binaries that are not downloaded yet are planned only once', () => {
   const of = cluster({ tls: { mode: 'mutual' } })
-  const seen = plainHosts(of)
-  const waves = allWaves(stage, wanted(of, seen, bootstrap, { downloaded: false }), seen)
+  const observed = plainHosts(of)
+  const waves = allWaves(stage, desiredState(of, observed, bootstrap, { downloaded: false }), observed)
   const pushes = waves.flat().filter(({ what }) => what.startsWith('push etcd'))
   expect(pushes.map(({ host }) => host)).toEqual(['node1', 'node2', 'node3'])
 })
 
 test('etcdutl is pushed while members start, because no start needs it; etcdctl is pushed before', () => {
   const of = cluster({ tls: { mode: 'mutual' } })
-  const seen = plainHosts(of)
-  const want = wanted(of, seen, bootstrap, { downloaded: false })
+  const observed = plainHosts(of)
+  const desired = desiredState(of, observed, bootstrap, { downloaded: false })
   const members = new Map(
-    [...want.members].map(([name, member]) => {
+    [...desired.members].map(([name, member]) => {
       const etcdutl = member.binaries.slice(0, 1).map((etcd) => ({ ...etcd, path: layoutOf(of).etcdutl }))
       return [name, { ...member, binaries: member.binaries.concat(etcdutl) }] as const
     }),
   )
-  const waves = allWaves(stage, { ...want, members }, seen)
+  const waves = allWaves(stage, { ...desired, members }, observed)
   const ofNode1 = waves.map((wave) => wave.filter(({ host }) => host === 'node1').map(({ what }) => what))
   expect(ofNode1[0]).toContain(`push etcd, etcdctl ${of.version}`)
   expect(ofNode1[1]).toEqual([`push etcdutl ${of.version} as the member starts`, 'start the member'])
@@ -81,10 +82,14 @@ const settings = { 'heartbeat-interval': '200ms' }
 const before = cluster({ tls: { mode: 'mutual' } })
 const after = cluster({ tls: { mode: 'mutual' }, settings })
 
-function withHost(seen: ObservedState, name: string, change: (on: ReachedHost) => Partial<ReachedHost>): ObservedState {
-  const on = reached(seen, name)
+function withHost(
+  observed: ObservedState,
+  name: string,
+  change: (on: ReachedHost) => Partial<ReachedHost>,
+): ObservedState {
+  const on = reached(observed, name)
   if (on === undefined) throw new Error(name)
-  return { hosts: new Map([...seen.hosts, [name, { ...on, ...change(on) }]]) }
+  return { hosts: new Map([...observed.hosts, [name, { ...on, ...change(on) }]]) }
 }
 
 /** A member that was started by a bootstrap with an earlier inventory. */
@@ -131,7 +136,7 @@ describe('plan of up', () => {
   describe('a bootstrap that was interrupted before the formed markers were written', () => {
     const serving = running(before)
     const hosts = new Map(
-      [...wanted(before, serving, bootstrap).members].map(([name, { env }]) => {
+      [...desiredState(before, serving, bootstrap).members].map(([name, { env }]) => {
         const on = reached(serving, name)!
         return [name, { ...on, formed: undefined, files: withFiles(on, [[env.path, onceInstalled(env)]]) }] as const
       }),
@@ -248,9 +253,9 @@ describe('plan of up', () => {
 })
 
 test('restart plans all members that were started before, one in each wave, the leader last', () => {
-  const seen = running(before)
-  const [restartStage] = restart((reached(seen, 'node1')?.clock.latestMs ?? 0) + 1).stages
-  const waves = allWaves(restartStage!, wanted(before, seen, formed), seen)
+  const observed = running(before)
+  const [restartStage] = restart((reached(observed, 'node1')?.clock.latestMs ?? 0) + 1).stages
+  const waves = allWaves(restartStage!, desiredState(before, observed, formed), observed)
   expect(waves.map((wave) => wave.map(({ takesDown }) => takesDown))).toEqual([['node2'], ['node3'], ['node1']])
 })
 
@@ -321,9 +326,9 @@ describe('from any mixture of states', () => {
             if (size > 1) expect(refusal, `${change.host} in wave ${index}`).toBeUndefined()
           }
         }
-        const want = wanted(next, end, formed)
+        const desired = desiredState(next, end, formed)
         for (const { name } of next.nodes) {
-          const [on, member] = [reached(end, name), want.members.get(name)]
+          const [on, member] = [reached(end, name), desired.members.get(name)]
           expect(isHealthy(on)).toBe(true)
           expect(on?.process && member && runsAsDesired(on.process, member)).toBe(true)
         }

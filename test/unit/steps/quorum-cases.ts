@@ -89,8 +89,8 @@ export function adds(version: string) {
 }
 
 /** `member add` rejects unreachable hosts before it plans anything. */
-function isAway(seen: ObservedState, name: string): boolean {
-  return seen.hosts.get(name)?.kind === 'unreachable'
+function isAway(observed: ObservedState, name: string): boolean {
+  return observed.hosts.get(name)?.kind === 'unreachable'
 }
 
 export function replaces(mixture: Mixture): Case | 'refused' {

@@ -6,7 +6,7 @@ import { withHost, type ObservedState } from '../../../src/observe/state.ts'
 import { adds, cases, removes, replaces } from './quorum-cases.ts'
 import { formed, mixtures, ofSize, observedIn, type Mixture } from './quorum-states.ts'
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 
 describe('from any state of 1 to 9 members, every wave that is not refused keeps a majority', () => {
   test.each(Object.entries(cases))('%s', (_, caseOf) => {
@@ -68,8 +68,8 @@ describe('the properties can fail', () => {
     (_, caseOf) => {
       const { playbook, inventory, from, at } = caseOf(all(3))
       const taken = playbook.stages.flatMap((stage) => {
-        const want = wanted(at?.(stage.target) ?? inventory, from, formed)
-        return stage.steps.flatMap((step) => interrupted(nextWave([step], want, from), from))
+        const desired = desiredState(at?.(stage.target) ?? inventory, from, formed)
+        return stage.steps.flatMap((step) => interrupted(nextWave([step], desired, from), from))
       })
       expect(taken.length).toBeGreaterThan(0)
     },
@@ -80,7 +80,7 @@ describe('the properties can fail', () => {
       const found = removes(mixture)
       if (found === 'refused') return undefined
       const { playbook, inventory, from, leaves = expect.fail() } = found
-      const wave = nextWave(playbook.stages[0]?.steps ?? [], { ...wanted(inventory, from, formed), leaves }, from)
+      const wave = nextWave(playbook.stages[0]?.steps ?? [], { ...desiredState(inventory, from, formed), leaves }, from)
       return voting(wave.reduce((state, change) => change.predict(state), from)).size
     }
     expect(left(all(3))).toBe(2)
@@ -91,8 +91,8 @@ describe('the properties can fail', () => {
   test('a removal that loses the quorum is found', () => {
     const of = ofSize(3)
     const from = observedIn(of, { ...all(3), members: ['healthy', 'stopped', 'healthy'] })
-    const want = { ...wanted(of, from, formed), leaves: { name: 'node3', id: 'id-node3' } }
-    expect(harmOf(from, nextWave([leaveCluster], want, from))).toMatch(/1 healthy of 2$/)
+    const desired = { ...desiredState(of, from, formed), leaves: { name: 'node3', id: 'id-node3' } }
+    expect(harmOf(from, nextWave([leaveCluster], desired, from))).toMatch(/1 healthy of 2$/)
   })
 
   test('a restart of two members at once, or of one too many, is found', () => {
@@ -104,8 +104,8 @@ describe('the properties can fail', () => {
         why: '',
         script: { text: '' },
         timeoutMs: 1,
-        predict: (seen: ObservedState) =>
-          withHost(seen, host, (on) => ({ ...on, process: on.process && { ...on.process } })),
+        predict: (observed: ObservedState) =>
+          withHost(observed, host, (on) => ({ ...on, process: on.process && { ...on.process } })),
       }),
     ]
     const healthy = observedIn(of, all(3))

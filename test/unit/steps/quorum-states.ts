@@ -4,7 +4,7 @@ import { clientUrls, peerUrl } from '../../../src/etcd/urls.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 
 /** The states of a member. A `hung` member does not answer, a `slow` one has a leader but fails reads. Both may still vote. */
 const states = [
@@ -60,7 +60,7 @@ export function observedIn(of: Cluster, { members, differ, leader }: Mixture): O
   const healthy = of.nodes.filter((_, index) => members[index] === 'healthy').map(({ name }) => name)
   const leads = healthy[leader % Math.max(1, healthy.length)]
   const bare: ObservedState = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
-  const runs = wanted(of, bare, formed)
+  const runs = desiredState(of, bare, formed)
   const hosts = of.nodes.map(({ name }, index): [string, ObservedHost] => {
     const more = differ[index] === true ? { ETCD_FORMER: 'yes', DEPLOYED_TRUST: 'former' } : {}
     const environment = { ...runs.members.get(name)?.environment, ...more }

@@ -7,7 +7,7 @@ import { reached, type ReachedHost, type ObservedState } from '../../../src/obse
 import type { StageTarget } from '../../../src/desired/state.ts'
 import { startMember, waitForMember } from '../../../src/steps/scripts/start-and-restart.ts'
 import { formed } from './quorum-states.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 import { startLearner } from '../../../src/features/members/add-steps.ts'
 
 /** A playbook, the initial state of the cluster, and the inventory for each stage. */
@@ -23,8 +23,8 @@ export interface Case {
 type Voting = 'healthy' | 'may vote' | 'down'
 
 /** Computes the voters from the member list and the hosts. This is independent of `voters` in src, which the quorum check uses. */
-export function voting(seen: ObservedState): Map<string, Voting> {
-  const hosts = [...seen.hosts].flatMap(([name, on]) => (on.kind === 'reached' ? [{ name, on }] : []))
+export function voting(observed: ObservedState): Map<string, Voting> {
+  const hosts = [...observed.hosts].flatMap(([name, on]) => (on.kind === 'reached' ? [{ name, on }] : []))
   const list = hosts.find(({ on }) => on.etcd?.members !== undefined)?.on.etcd?.members ?? []
   return new Map(
     list
@@ -71,10 +71,10 @@ export function walk(
   for (const stage of playbook.stages) {
     const of = at?.(stage.target) ?? inventory
     const coming = { ...(joins === undefined ? {} : { joins }), ...(leaves === undefined ? {} : { leaves }) }
-    const want = { ...wanted(of, now, formed), ...coming }
+    const desired = { ...desiredState(of, now, formed), ...coming }
     for (let number = 0; ; number++) {
       if (number > 200) return 'the plan never ends'
-      const wave = planned(() => nextWave(stage.steps, want, now))
+      const wave = planned(() => nextWave(stage.steps, desired, now))
       if (wave === 'refused') return undefined
       if (wave.length === 0) break
       const down = wave.find(({ takesDown }) => takesDown !== undefined)

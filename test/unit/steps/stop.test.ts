@@ -11,20 +11,20 @@ import { arithmeticOfAll, stopInTurn } from '../../../src/steps/stop.ts'
 import { stopProvider } from '../../../src/features/cluster/stop.ts'
 import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from './local-script.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 import { errorsOf, refusalOf } from '../errors-of.ts'
 
 const of = cluster()
 const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
 
 /** All members are healthy and node1 is the leader, except for the given `others`. */
-function seen(others: Record<string, ObservedHost> = {}): ObservedState {
+function observed(others: Record<string, ObservedHost> = {}): ObservedState {
   return { hosts: new Map(of.nodes.map(({ name }) => [name, others[name] ?? host(of, name)])) }
 }
 
 function waves(whole: boolean, from: ObservedState) {
   const [stage] = stop({ whole }).stages
-  return allWaves(stage!, wanted(of, from, formed), from)
+  return allWaves(stage!, desiredState(of, from, formed), from)
 }
 
 const hosts = (whole: boolean, from: ObservedState): string[][] =>
@@ -33,26 +33,30 @@ const provider = (recorded?: OperationRecord) => stopProvider(of, new Set(['node
 
 describe('a stop of the whole cluster', () => {
   test('stops all followers at once, then the leader, without a transfer of leadership', () => {
-    expect(hosts(true, seen())).toEqual([['node2', 'node3'], ['node1']])
-    for (const { takesDown, script } of waves(true, seen()).flat())
+    expect(hosts(true, observed())).toEqual([['node2', 'node3'], ['node1']])
+    for (const { takesDown, script } of waves(true, observed()).flat())
       expect([takesDown, script.args?.[0]]).toEqual([undefined, ''])
   })
 
   test('stops all members at once if there is no leader, also crashing ones', () => {
     const leaderless = etcd(of, 'node1', { healthy: false }, { leader: undefined })
     const looping = host(of, 'node3', { process: undefined, etcd: undefined, unit: unit({ active: 'activating' }) })
-    const from = seen({ node1: host(of, 'node1', { etcd: leaderless }), node2: stopped(of, 'node2'), node3: looping })
+    const from = observed({
+      node1: host(of, 'node1', { etcd: leaderless }),
+      node2: stopped(of, 'node2'),
+      node3: looping,
+    })
     expect(hosts(true, from)).toEqual([['node1', 'node3']])
   })
 
   test('changes nothing if all members are stopped', () => {
-    const from = seen(Object.fromEntries(of.nodes.map(({ name }) => [name, stopped(of, name)])))
+    const from = observed(Object.fromEntries(of.nodes.map(({ name }) => [name, stopped(of, name)])))
     expect(hosts(true, from)).toEqual([])
     expect(hosts(false, from)).toEqual([])
   })
 
   test('shows the quorum arithmetic in its question', () => {
-    expect(arithmeticOfAll(of, seen({ node3: stopped(of, 'node3') }))).toBe(
+    expect(arithmeticOfAll(of, observed({ node3: stopped(of, 'node3') }))).toBe(
       '3 voters, quorum 2, healthy 2: 0 would be left',
     )
   })
@@ -61,9 +65,9 @@ describe('a stop of the whole cluster', () => {
 describe('a stop of some members', () => {
   test('stops one member in each wave: unhealthy members first, and the leader last, after it transferred its leadership', () => {
     const sick = host(of, 'node3', { etcd: etcd(of, 'node3', { healthy: false }) })
-    const all = waves(false, seen({ node3: sick }))
+    const all = waves(false, observed({ node3: sick }))
     expect(all.map((wave) => wave.map(({ takesDown }) => takesDown))).toEqual([['node3'], ['node2'], ['node1']])
-    const narrowed = stopInTurn.next(wanted(of, seen(), formed), seen())
+    const narrowed = stopInTurn.next(desiredState(of, observed(), formed), observed())
     expect(narrowed.map(({ host: name, script }) => [name, script.args?.[0]])).toEqual([
       ['node2', ''],
       ['node3', ''],
@@ -72,9 +76,9 @@ describe('a stop of some members', () => {
   })
 
   test('refuses the second of three members with the quorum arithmetic, unless the user allows it', () => {
-    const from = seen({ node1: stopped(of, 'node1') })
+    const from = observed({ node1: stopped(of, 'node1') })
     const [change] = waves(false, from).flat()
-    const refusal = refusalOf(provider().guard(change!, wanted(of, from, formed), from))
+    const refusal = refusalOf(provider().guard(change!, desiredState(of, from, formed), from))
     expect(refusal).toMatchObject({
       allowable: true,
       error: {
@@ -85,8 +89,8 @@ describe('a stop of some members', () => {
   })
 
   test('accepts the first of three members', () => {
-    const [change] = waves(false, seen()).flat()
-    expect(provider().guard(change!, wanted(of, seen(), formed), seen())).toBeUndefined()
+    const [change] = waves(false, observed()).flat()
+    expect(provider().guard(change!, desiredState(of, observed(), formed), observed())).toBeUndefined()
   })
 })
 
@@ -97,12 +101,12 @@ describe('the checks before a stop', () => {
       .map(({ error, warning }) => [error.host, warning])
 
   test('only warn of an unreachable host', () => {
-    expect(found(seen())).toEqual([])
-    expect(found(seen({ node3: away }))).toEqual([['node3', true]])
+    expect(found(observed())).toEqual([])
+    expect(found(observed({ node3: away }))).toEqual([['node3', true]])
   })
 
   test('fail if no host answers', () => {
-    expect(found(seen({ node1: away, node2: away, node3: away })).map(([, warning]) => warning)).toEqual([
+    expect(found(observed({ node1: away, node2: away, node3: away })).map(([, warning]) => warning)).toEqual([
       undefined,
       undefined,
       undefined,
@@ -111,22 +115,22 @@ describe('the checks before a stop', () => {
 
   test('fail for a selected host with a member of another cluster', () => {
     const foreign: Partial<ReachedHost> = { formed: { cluster: 'other', clusterId: 'dd', token: 't', formedAt: '' } }
-    expect(found(seen({ node2: host(of, 'node2', foreign) }))).toEqual([['node2', undefined]])
-    expect(found(seen({ node3: host(of, 'node3', foreign) }))).toEqual([])
+    expect(found(observed({ node2: host(of, 'node2', foreign) }))).toEqual([['node2', undefined]])
+    expect(found(observed({ node3: host(of, 'node3', foreign) }))).toEqual([])
   })
 
   test('fail during an unfinished operation', () => {
     const operation: OperationRecord = { name: 'change-ip', args: {}, since: '', controller: '', finish: 'x', told: [] }
-    expect(found(seen(), operation)).toEqual([[undefined, undefined]])
+    expect(found(observed(), operation)).toEqual([[undefined, undefined]])
   })
 })
 
 describe('start', () => {
   const all = new Set(of.nodes.map(({ name }) => name))
-  const none = seen(Object.fromEntries(of.nodes.map(({ name }) => [name, stopped(of, name)])))
+  const none = observed(Object.fromEntries(of.nodes.map(({ name }) => [name, stopped(of, name)])))
 
   test('starts all members at once, because a single one would wait for the others, and writes no file', () => {
-    const planned = allWaves(start.stages[0]!, wanted(of, none, formed), none)
+    const planned = allWaves(start.stages[0]!, desiredState(of, none, formed), none)
     expect(planned.map((wave) => wave.map(({ host: name, what }) => `${name}: ${what}`))).toEqual([
       ['node1: start the member', 'node2: start the member', 'node3: start the member'],
     ])
@@ -134,11 +138,11 @@ describe('start', () => {
   })
 
   test('reverts a stop: the predicted state is a healthy cluster', () => {
-    const rests = waves(true, seen())
+    const rests = waves(true, observed())
       .flat()
-      .reduce((state, change) => change.predict(state), seen())
+      .reduce((state, change) => change.predict(state), observed())
     for (const name of all) expect(reached(rests, name)?.process).toBeUndefined()
-    const planned = allWaves(start.stages[0]!, wanted(of, rests, formed), rests)
+    const planned = allWaves(start.stages[0]!, desiredState(of, rests, formed), rests)
     const runs = planned.flat().reduce((state, change) => change.predict(state), rests)
     for (const name of all) expect(reached(runs, name)?.etcd?.healthy).toBe(true)
   })
@@ -150,7 +154,7 @@ describe('start', () => {
     })
     expect(errorsOf(checkStartQuorum(of, none, new Set(['node1', 'node2'])))[0]).toBeUndefined()
     expect(errorsOf(checkStartQuorum(of, none, all))[0]).toBeUndefined()
-    const one = seen({ node2: stopped(of, 'node2'), node3: stopped(of, 'node3') })
+    const one = observed({ node2: stopped(of, 'node2'), node3: stopped(of, 'node3') })
     expect(errorsOf(checkStartQuorum(of, one, new Set(['node2'])))[0]).toBeUndefined()
   })
 
@@ -174,7 +178,7 @@ test.skipIf(process.platform !== 'linux')(
       systemctl: `${note('systemctl')}\n[ "$1" != show ] || echo ActiveState=active`,
       etcdctl: note('etcdctl'),
     })
-    const [change] = waves(false, seen({ node2: stopped(of, 'node2') })).flatMap((wave) => wave)
+    const [change] = waves(false, observed({ node2: stopped(of, 'node2') })).flatMap((wave) => wave)
     const [, unitName = '', , ...access] = change?.script.args ?? []
     const script = { text: change?.script.text ?? '', args: ['b2', unitName, join(bin, 'etcdctl'), ...access] }
     expect(await runHere(script, bin)).toMatchObject({ code: 0 })

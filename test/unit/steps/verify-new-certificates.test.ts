@@ -9,7 +9,7 @@ import { withProof } from '../../../src/steps/certificates.ts'
 import type { ObservedState } from '../../../src/observe/state.ts'
 import { cluster, host } from '../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from './local-script.ts'
-import { wanted } from '../desired/samples.ts'
+import { desiredState } from '../desired/samples.ts'
 
 /** A fake etcdctl that fails if the file `rejected` lists the certificate for the contacted member, `itself` or `other`. */
 const etcdctl = `
@@ -40,7 +40,9 @@ test.each<[string, string[], { peer: string; code: number; stdout: string }]>([
     ETCD_ADVERTISE_CLIENT_URLS: 'https://10.0.0.2:2379',
   }
   const process = { executable: '', upS: 9, environment }
-  const seen: ObservedState = { hosts: new Map(['node1', 'node2'].map((name) => [name, host(of, name, { process })])) }
+  const observed: ObservedState = {
+    hosts: new Map(['node1', 'node2'].map((name) => [name, host(of, name, { process })])),
+  }
   const group = execFileSync('id', ['-gn'], { encoding: 'utf8' }).trim()
   const rights = { mode: 0o600, owner: userInfo().username, group, shows: 'certificate' as const }
   const files = [at.peerCert, at.peerKey].map((path) => ({
@@ -48,8 +50,13 @@ test.each<[string, string[], { peer: string; code: number; stdout: string }]>([
     ...rights,
     content: bytesContent(Buffer.from('new')),
   }))
-  const change = putFiles(seen, 'node1', 'install peer certificate', files)
-  const { script } = withProof(change, wanted(of, seen, { kind: 'formed', token: 't', clusterId: 'cc' }), seen, true)
+  const change = putFiles(observed, 'node1', 'install peer certificate', files)
+  const { script } = withProof(
+    change,
+    desiredState(of, observed, { kind: 'formed', token: 't', clusterId: 'cc' }),
+    observed,
+    true,
+  )
 
   const { code, stdout } = await runHere(script, bin)
   expect({ code, stdout: stdout.trim(), peer: await readFile(at.peerCert, 'utf8') }).toEqual(expected)

@@ -10,18 +10,18 @@ import { caKeyOf } from '../../../observe/found/access.ts'
 export async function reportAftermath(
   session: Session,
   etcds: ReadonlyMap<NodeName, FoundEtcd>,
-  seen: ObservedState,
+  observed: ObservedState,
   isForPeople: boolean,
 ): Promise<void> {
   const { cluster, emit, answer } = session
-  const left = reachedHosts(seen).flatMap(([name, on]) => (on.found === undefined ? [] : [name]))
+  const left = reachedHosts(observed).flatMap(([name, on]) => (on.found === undefined ? [] : [name]))
   if (left.length > 0)
     emit({ type: 'note', message: `not converted yet: ${left.join(', ')}; continue with: etcd-deploy adopt --convert` })
   const store = await session.state.openPkiToSign()
-  const packages = [...new Set(reachedHosts(seen).flatMap(([, on]) => (on.packages ?? []).map(({ name }) => name)))]
+  const packages = [...new Set(reachedHosts(observed).flatMap(([, on]) => (on.packages ?? []).map(({ name }) => name)))]
   const isHeld = await holdPackages(session, packages)
   const isKubeadm = [...etcds.values()].some(({ starter }) => starter.kind === 'manifest')
-  const isRenewed = isKubeadm && store !== undefined && (await renewApiserverClient(session, store, seen))
+  const isRenewed = isKubeadm && store !== undefined && (await renewApiserverClient(session, store, observed))
   for (const { message, next } of dangers([...etcds.values()], { packages, isHeld, isRenewed }))
     emit({ type: 'warning', message, next })
   if (isKubeadm && isForPeople) answer(kubeadmConfig(cluster))

@@ -51,22 +51,22 @@ export function convert(options: ConvertOptions): Promise<ExitCode> {
       cancellation: { undo: () => Promise.resolve() },
       observe: async () => {
         let read = await observeMembers(session)
-        if (asksForUser(read.seen)) {
+        if (asksForUser(read.observed)) {
           const annotated = { ...session, cluster: read.cluster }
-          const etcds = await foundEtcds(annotated, [...read.seen.hosts.keys()])
-          if (await installRootCertificate(annotated, etcds, read.seen)) read = await observeMembers(session)
+          const etcds = await foundEtcds(annotated, [...read.observed.hosts.keys()])
+          if (await installRootCertificate(annotated, etcds, read.observed)) read = await observeMembers(session)
         }
         cluster = read.cluster
-        return read.seen
+        return read.observed
       },
       decide: (found) => decide({ ...session, cluster }, options, found),
     })
   })
 }
 
-async function decide(session: Session, options: ConvertOptions, { seen, own }: Found): Promise<Plan | undefined> {
+async function decide(session: Session, options: ConvertOptions, { observed, own }: Found): Promise<Plan | undefined> {
   const { cluster, emit, ask } = session
-  const open = reachedHosts(seen).flatMap(([name, on]) =>
+  const open = reachedHosts(observed).flatMap(([name, on]) =>
     (on.found !== undefined || on.files.has(layoutOf(cluster).adopting)) && session.on?.has(name) !== false
       ? [name]
       : [],
@@ -74,8 +74,8 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
   const store = await session.state.openPkiToSign()
   // A run that was interrupted at its end must still remove its record.
   if (open.length === 0 && own === undefined) {
-    refuseUnread(seen, session.on ?? seen.hosts.keys())
-    refuseNothingFound(seen)
+    refuseUnread(observed, session.on ?? observed.hosts.keys())
+    refuseNothingFound(observed)
     emit({ type: 'note', message: 'all members run as units of etcd-deploy already' })
     return undefined
   }
@@ -85,10 +85,10 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
   // Members that are not converted now need their certificates too, and their hosts may have the key of the CA.
   const others =
     store === undefined
-      ? [...seen.hosts.keys()].filter((name) => !etcds.has(name) && reached(seen, name) !== undefined)
+      ? [...observed.hosts.keys()].filter((name) => !etcds.has(name) && reached(observed, name) !== undefined)
       : []
   const all = new Map([...etcds, ...(await foundEtcds(session, others))])
-  const pairs = pairsOf(cluster, etcds, seen)
+  const pairs = pairsOf(cluster, etcds, observed)
   const pki = futurePki(cluster, [...all.values()], { store, hasKey: given !== undefined })
   const { differences, obstacles } = compareMembers(cluster, pairs, pki)
   const named = `etcd-deploy adopt --convert${namedInventory(options)}`
@@ -102,18 +102,18 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
         finish,
       }),
     check: async () => [
-      ...checkName(session, seen),
-      ...[...obstaclesOf(cluster, etcds, seen), ...obstacles].flatMap(({ member, message, next }) =>
+      ...checkName(session, observed),
+      ...[...obstaclesOf(cluster, etcds, observed), ...obstacles].flatMap(({ member, message, next }) =>
         refusalOn(member, { message, next }),
       ),
-      ...(await checkHealth(session, seen, own !== undefined)),
+      ...(await checkHealth(session, observed, own !== undefined)),
     ],
     // The run itself gets the binaries, as it can fall back to those of the hosts.
     needs: { secrets: own === undefined },
     ask: async () => {
       if (pairs.length > 0) await askForConsent(session, differences, options, finish)
       if (own !== undefined) return
-      warnOfV2Keys(session, seen)
+      warnOfV2Keys(session, observed)
       for (const message of hostNotes(etcds)) emit({ type: 'note', message })
       const key = given === undefined ? ca?.at : undefined
       const copies =
@@ -126,23 +126,23 @@ async function decide(session: Session, options: ConvertOptions, { seen, own }: 
             'each kube-apiserver is without its store while the member of its host is converted, for up to a minute',
         })
       if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
-      await confirmQuorumImpact(session, options, { names: open, why: 'to convert it' }, seen)
+      await confirmQuorumImpact(session, options, { names: open, why: 'to convert it' }, observed)
     },
     snapshot: { of: session },
     run: async (_, about) => {
       if (store === undefined) {
-        const clusterId = reachedHosts(seen).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
+        const clusterId = reachedHosts(observed).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
         if (clusterId === undefined) throw refusedError({ message: 'no member tells the ID of the cluster' })
         await importCertificates(session, all, { clusterId, given })
       } else if (cluster.tls.mode !== 'off')
         await store.revoke(revocationsOf(all.values()), crlTimes(cluster, new Date()))
-      const ready = etcds.size === 0 ? session : await keepBinaries(session, etcds, seen)
-      await securePeerUrl(session, seen)
+      const ready = etcds.size === 0 ? session : await keepBinaries(session, etcds, observed)
+      await securePeerUrl(session, observed)
       const { default: playbook } = await import('../../../../playbooks/adopt.ts')
       const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
       return runStages(accepted, playbook.stages, options, { ...adopting, ...about })
     },
-    report: async (after, outcome) => reportAftermath(after, etcds, outcome.seen, options.json !== true),
+    report: async (after, outcome) => reportAftermath(after, etcds, outcome.observed, options.json !== true),
   }
 }
 
@@ -163,8 +163,8 @@ async function foundEtcds(session: Session, names: readonly NodeName[]): Promise
   return new Map(found.flat())
 }
 
-function refuseNothingFound(seen: ObservedState): void {
-  if (reachedHosts(seen).some(([, on]) => on.process !== undefined || on.formed !== undefined)) return
+function refuseNothingFound(observed: ObservedState): void {
+  if (reachedHosts(observed).some(([, on]) => on.process !== undefined || on.formed !== undefined)) return
   throw refusedError({
     message: 'no host runs an etcd with the data directory of the inventory',
     next: 'to write the inventory of a running cluster: etcd-deploy adopt ADDRESS',
@@ -172,8 +172,8 @@ function refuseNothingFound(seen: ObservedState): void {
 }
 
 /** Our unit would replace the one that must start again if the conversion fails. */
-function checkName({ cluster }: Session, seen: ObservedState): Problem[] {
-  return reachedHosts(seen).flatMap(([name, { found }]) =>
+function checkName({ cluster }: Session, observed: ObservedState): Problem[] {
+  return reachedHosts(observed).flatMap(([name, { found }]) =>
     found?.starter.kind === 'unit' && found.starter.name === `${cluster.service.name}.service`
       ? refusalOn(name, {
           message: `its etcd runs ${starterText(found.starter)}, and the inventory gives the same name to the unit of etcd-deploy`,
@@ -184,13 +184,13 @@ function checkName({ cluster }: Session, seen: ObservedState): Problem[] {
 }
 
 /** While a member is missing, the others must not be stopped. A conversion that is resumed may have stopped one itself. */
-async function checkHealth(session: Session, seen: ObservedState, isResumed: boolean): Promise<Problem[]> {
+async function checkHealth(session: Session, observed: ObservedState, isResumed: boolean): Promise<Problem[]> {
   const { cluster } = session
   // Only converted members can reclaim space, so a full quota must not prevent the conversion.
-  const full = activeAlarms(seen).filter(({ kind }) => kind === 'NOSPACE')
-  const alarms = activeAlarms(seen).filter(({ kind }) => kind !== 'NOSPACE')
-  const unhealthy = cluster.nodes.filter(({ name }) => !isHealthy(reached(seen, name)))
-  const unlisted = (memberList(seen) ?? []).length - cluster.nodes.length
+  const full = activeAlarms(observed).filter(({ kind }) => kind === 'NOSPACE')
+  const alarms = activeAlarms(observed).filter(({ kind }) => kind !== 'NOSPACE')
+  const unhealthy = cluster.nodes.filter(({ name }) => !isHealthy(reached(observed, name)))
+  const unlisted = (memberList(observed) ?? []).length - cluster.nodes.length
   return [
     ...(full.length === 0
       ? []
@@ -220,6 +220,6 @@ async function checkHealth(session: Session, seen: ObservedState, isResumed: boo
           next: 'compare them with: etcd-deploy member list',
         })
       : []),
-    ...(isResumed ? [] : await checkSameData(session, seen)),
+    ...(isResumed ? [] : await checkSameData(session, observed)),
   ]
 }

@@ -18,7 +18,7 @@ import { shellFile } from '../../../base/shell-file.ts'
 export async function keepBinaries(
   session: Session,
   etcds: ReadonlyMap<NodeName, FoundEtcd>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<Session> {
   const { cluster, emit, signal } = session
   const { bin } = cluster.paths
@@ -27,7 +27,7 @@ export async function keepBinaries(
     await copyPrograms(session, etcds)
     return session
   }
-  const architectures = new Set(reachedHosts(seen).flatMap(([, on]) => on.architecture ?? []))
+  const architectures = new Set(reachedHosts(observed).flatMap(([, on]) => on.architecture ?? []))
   try {
     await bringBinaries({ cluster, architectures, download: true, emit, signal })
     return session

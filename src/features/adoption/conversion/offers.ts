@@ -20,11 +20,15 @@ export async function holdPackages(session: Session, packages: readonly string[]
  * kubeadm renews the client certificate of kube-apiserver only for an etcd of its own. Issues a new one and installs it on the hosts that have
  * it. kube-apiserver reads it at its next connection.
  */
-export async function renewApiserverClient(session: Session, store: PkiStore, seen: ObservedState): Promise<boolean> {
+export async function renewApiserverClient(
+  session: Session,
+  store: PkiStore,
+  observed: ObservedState,
+): Promise<boolean> {
   const { cluster } = session
   const question = `Renew the client certificate of kube-apiserver for ${cluster.tls.leafDays} days? kubeadm no longer does it.`
   if (!store.canIssue || !(await agrees(session, question))) return false
-  const times = { before: undefined, ...issueTimes(seen, Date.now(), cluster.tls.leafDays) }
+  const times = { before: undefined, ...issueTimes(observed, Date.now(), cluster.tls.leafDays) }
   const request = clientRequest(cluster, apiserverClient, { cn: 'kube-apiserver-etcd-client' }, times)
   const [leaf] = await store.issue([request])
   if (leaf === undefined) return false

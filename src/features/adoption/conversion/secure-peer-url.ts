@@ -12,10 +12,10 @@ import { shellFile } from '../../../base/shell-file.ts'
  * The only member of a cluster may serve its clients with TLS and have an http URL for peers. Replaces that in etcd's member list, which the
  * inventory must match. No peer uses it.
  */
-export async function securePeerUrl({ cluster, connections, signal }: Session, seen: ObservedState): Promise<void> {
+export async function securePeerUrl({ cluster, connections, signal }: Session, observed: ObservedState): Promise<void> {
   const [node, ...others] = cluster.nodes
   if (node === undefined || others.length > 0 || cluster.tls.mode === 'off') return
-  const member = memberOfNode(cluster, node.name, seen)
+  const member = memberOfNode(cluster, node.name, observed)
   if (member === undefined || !member.peerUrls.some((url) => url.startsWith('http:'))) return
   const script = { text: update, args: [member.id, peerUrl(cluster, node), ...memberAccess(cluster, node)] }
   const options = { what: 'update its peer URL', signal, timeoutMs: 60_000 }

@@ -16,12 +16,12 @@ import { checksFile, differencesIn, waysOut } from './outside-view.ts'
 export const convertMembers: EtcdStep = restartStep({
   name: 'conversion',
   replaces: startFiles,
-  reasonFor: (_, on, want) => {
+  reasonFor: (_, on, desired) => {
     if (on.found !== undefined) return `it runs ${starterText(on.found.starter)}`
-    return on.files.has(layoutOf(want.cluster).adopting) ? 'its conversion was interrupted' : undefined
+    return on.files.has(layoutOf(desired.cluster).adopting) ? 'its conversion was interrupted' : undefined
   },
-  alter: (change, { node }, { cluster }, seen) => {
-    const host = seen.hosts.get(node.name)
+  alter: (change, { node }, { cluster }, observed) => {
+    const host = observed.hosts.get(node.name)
     const on = host?.kind === 'reached' ? host : undefined
     const starter = on?.found?.starter ?? readAdopted(cluster, on)?.starter
     if (on === undefined || starter === undefined) return change
@@ -118,18 +118,19 @@ const convertMember = shellFile(import.meta.url, './convert-member.sh')
 export const revertMembers: EtcdStep = restartStep({
   name: 'return',
   replaces: () => [],
-  reasonFor: (_, on, want) => (readAdopted(want.cluster, on) === undefined ? undefined : 'requested by this command'),
-  alter: (change, { node }, want: DesiredState, seen) => {
-    const host = seen.hosts.get(node.name)
+  reasonFor: (_, on, desired) =>
+    readAdopted(desired.cluster, on) === undefined ? undefined : 'requested by this command',
+  alter: (change, { node }, desired: DesiredState, observed) => {
+    const host = observed.hosts.get(node.name)
     const on = host?.kind === 'reached' ? host : undefined
-    const starter = readAdopted(want.cluster, on)?.starter
+    const starter = readAdopted(desired.cluster, on)?.starter
     if (on === undefined || starter === undefined) return change
     return {
       ...change,
       what: 'return the member to its previous tool',
       script: {
         text: revertMember,
-        args: [...previousTool(want.cluster, node, starter, on), ...(change.script.args ?? [])],
+        args: [...previousTool(desired.cluster, node, starter, on), ...(change.script.args ?? [])],
       },
       timeoutMs: change.timeoutMs + 300_000,
       explain: (failure) => {
@@ -143,7 +144,7 @@ export const revertMembers: EtcdStep = restartStep({
       },
       predict: (before) =>
         withHost(change.predict(before), node.name, ({ files }) => ({
-          files: new Map([...files].filter(([path]) => path !== layoutOf(want.cluster).adopted)),
+          files: new Map([...files].filter(([path]) => path !== layoutOf(desired.cluster).adopted)),
         })),
     }
   },

@@ -51,12 +51,12 @@ function directories({ etcd }: ReadMember, cluster: Cluster, node: Node): Unkept
 /** Another scheme is an obstacle of TLS, and several URLs are one of their own. */
 function peerAddress({ entry }: ReadMember, cluster: Cluster, node: Node): Unkept[] {
   const [url = '', ...others] = entry.peerUrls
-  const wanted = peerUrl(cluster, node).replace(/^https?/, url.startsWith('https:') ? 'https' : 'http')
-  if (others.length > 0 || advertised(url) === advertised(wanted)) return []
+  const desired = peerUrl(cluster, node).replace(/^https?/, url.startsWith('https:') ? 'https' : 'http')
+  if (others.length > 0 || advertised(url) === advertised(desired)) return []
   return [
     {
-      message: `the other members know it as ${url}, but etcd-deploy needs ${wanted}`,
-      next: `make sure that it listens there, then: etcdctl member update ${entry.id} --peer-urls=${wanted}`,
+      message: `the other members know it as ${url}, but etcd-deploy needs ${desired}`,
+      next: `make sure that it listens there, then: etcdctl member update ${entry.id} --peer-urls=${desired}`,
     },
   ]
 }

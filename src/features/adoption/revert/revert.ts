@@ -27,9 +27,9 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
   return withSession({ command: 'adopt --revert' }, options, async (session) => {
     const { cluster, ask, emit } = session
     const named = narrowed(cluster, names, '--revert')
-    const { seen } = await observeMembers(session)
+    const { observed } = await observeMembers(session)
     const runsAsBefore = (name: string): boolean => {
-      const host = reached(seen, name)
+      const host = reached(observed, name)
       return host?.found !== undefined && readAdopted(cluster, host) === undefined
     }
     // A run that was interrupted may have returned some of them.
@@ -38,11 +38,11 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
       emit({ type: 'note', message: `${names} runs as before already` })
       return exitCode.done
     }
-    refuseUnread(seen, on)
+    refuseUnread(observed, on)
     const store = await session.state.openPki()
-    const recordOf = (name: string) => readAdopted(cluster, reached(seen, name))
+    const recordOf = (name: string) => readAdopted(cluster, reached(observed, name))
     const reasons = [
-      ...[...on].flatMap((name) => whyNot(cluster, name, seen, store)),
+      ...[...on].flatMap((name) => whyNot(cluster, name, observed, store)),
       ...(await requiringUnits(session, on)),
       ...(await Promise.all([...on].map((name) => replacedProgram(session, name, recordOf(name))))).flat(),
     ]
@@ -56,7 +56,7 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
       )
     if (!(await ask.confirm(`Return ${[...on].join(', ')} to the previous tool?`, '--yes'))) throw notConfirmed()
     const stages = [stage('the members run as before', [revertMembers])]
-    const turns = reachedHosts(seen)
+    const turns = reachedHosts(observed)
       .filter(([name]) => on.has(name))
       .toSorted(([, one], [, other]) => turnOf(one) - turnOf(other))
     for (const [name] of turns) {
@@ -71,8 +71,8 @@ export function revert(names: string, options: ChangeOptions & ConsentOptions): 
 }
 
 /** The previous set-up still has its old release, addresses and CA. */
-function whyNot(cluster: Cluster, name: string, seen: ObservedState, store: PkiStore | undefined): DeployError[] {
-  const on = reached(seen, name)
+function whyNot(cluster: Cluster, name: string, observed: ObservedState, store: PkiStore | undefined): DeployError[] {
+  const on = reached(observed, name)
   const node = cluster.nodes.find((each) => each.name === name)
   const adopted = readAdopted(cluster, on)
   const refused = (message: string, next?: string): DeployError[] => [refusedError({ host: name, message, next })]

@@ -11,25 +11,25 @@ import type { SurveyedMember } from './survey.ts'
 type Etcds = ReadonlyMap<NodeName, FoundEtcd>
 
 /** The nodes of these running members, for a comparison. */
-export function pairsOf(cluster: Cluster, etcds: Etcds, seen: ObservedState): { node: Node; member: ReadMember }[] {
+export function pairsOf(cluster: Cluster, etcds: Etcds, observed: ObservedState): { node: Node; member: ReadMember }[] {
   return cluster.nodes.flatMap((node) => {
     const etcd = etcds.get(node.name)
-    return etcd === undefined ? [] : [{ node, member: { ...surveyed(cluster, node, etcd, seen), etcd } }]
+    return etcd === undefined ? [] : [{ node, member: { ...surveyed(cluster, node, etcd, observed), etcd } }]
   })
 }
 
 /** The obstacles of these members and of the cluster. The other nodes count too, for its size, its releases and its hosts. */
-export function obstaclesOf(cluster: Cluster, etcds: Etcds, seen: ObservedState): Obstacle[] {
-  const members = cluster.nodes.map((node) => surveyed(cluster, node, etcds.get(node.name), seen))
-  const survey = { clusterId: '', members, isAuthOn: asksForUser(seen), v2Keys: [], besides: [] }
+export function obstaclesOf(cluster: Cluster, etcds: Etcds, observed: ObservedState): Obstacle[] {
+  const members = cluster.nodes.map((node) => surveyed(cluster, node, etcds.get(node.name), observed))
+  const survey = { clusterId: '', members, isAuthOn: asksForUser(observed), v2Keys: [], besides: [] }
   return obstaclesTo(survey, new Date(), ({ etcd }) => etcd !== undefined)
 }
 
-function surveyed(cluster: Cluster, node: Node, etcd: FoundEtcd | undefined, seen: ObservedState): SurveyedMember {
+function surveyed(cluster: Cluster, node: Node, etcd: FoundEtcd | undefined, observed: ObservedState): SurveyedMember {
   const { name } = node
   // A member that rejects etcdctl tells no member list, but its obstacles may be the reason.
   const clientUrls = etcd?.settings['advertise-client-urls']?.split(',') ?? []
   const presumed = { id: 'ID', name, peerUrls: [peerUrl(cluster, node)], clientUrls, isLearner: false }
-  const entry = memberOfNode(cluster, name, seen) ?? presumed
-  return { entry, address: node.ssh.host, etcd, status: reached(seen, name)?.etcd?.status, error: undefined }
+  const entry = memberOfNode(cluster, name, observed) ?? presumed
+  return { entry, address: node.ssh.host, etcd, status: reached(observed, name)?.etcd?.status, error: undefined }
 }

@@ -12,8 +12,8 @@ import type { Session } from '../../../session/session.ts'
 import { foundCa, importCertificates } from '../conversion/import-certificates.ts'
 
 /** With etcd's authentication on, a member answers only its users. It knows a client certificate's user by the common name. */
-export function asksForUser(seen: ObservedState): boolean {
-  return reachedHosts(seen).some(([, { found, etcd }]) => {
+export function asksForUser(observed: ObservedState): boolean {
+  return reachedHosts(observed).some(([, { found, etcd }]) => {
     const answers = etcd?.trouble ?? ''
     return (
       found !== undefined && etcd?.healthy !== true && /permission denied|user name is empty|invalid auth/.test(answers)
@@ -28,11 +28,11 @@ export function asksForUser(seen: ObservedState): boolean {
 export async function installRootCertificate(
   session: Session,
   etcds: ReadonlyMap<NodeName, FoundEtcd>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<boolean> {
   const { cluster, connections, signal, ask } = session
   const key = foundCa(etcds)?.at
-  const clusterId = reachedHosts(seen).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
+  const clusterId = reachedHosts(observed).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
   if (key === undefined || clusterId === undefined || ![...etcds.values()].every(logsInByCertificate)) return false
   const question = `etcd's authentication is on. Issue a certificate for its user root, with the key of the CA in ${key.key} on ${key.name}?`
   if (!(await ask.confirm(question, '--yes'))) return false
@@ -41,8 +41,8 @@ export async function installRootCertificate(
   const store = known ?? (await session.state.openPkiToSign())
   if (store === undefined) return false
   if (store.leaf(adminName, 'client') === undefined) {
-    const requests = leafRequests(cluster, new Map(reachedHosts(seen))).filter(({ name }) => name === adminName)
-    const times = issueTimes(seen, Date.now(), cluster.tls.leafDays)
+    const requests = leafRequests(cluster, new Map(reachedHosts(observed))).filter(({ name }) => name === adminName)
+    const times = issueTimes(observed, Date.now(), cluster.tls.leafDays)
     await store.issue(requests.map((request) => ({ ...request, ...times })))
   }
   // The state directory shows that the files beside it are ours.

@@ -11,18 +11,18 @@ import { enabledBy, jobLayoutOf } from './layout.ts'
 /** Installs the timers that save and test backups, and removes those that the inventory no longer has. */
 export const backupTimers: EtcdStep = {
   name: jobFiles.step,
-  next: (want, seen) =>
-    reachedHosts(seen).flatMap(([host, on]) => {
-      const wanted = want.members.get(host)?.featureFiles[jobFiles.step] ?? []
-      const gone = removal(want.cluster, on, wanted)
+  next: (desired, observed) =>
+    reachedHosts(observed).flatMap(([host, on]) => {
+      const desiredFiles = desired.members.get(host)?.featureFiles[jobFiles.step] ?? []
+      const gone = removal(desired.cluster, on, desiredFiles)
       if (gone !== undefined) return [hostChange(host, gone)]
-      const disabled = wanted.filter(({ path }) => path.endsWith('.timer') && !on.files.has(enabledBy(path)))
-      const wrong = [...new Set([...differing(on, wanted), ...disabled])]
+      const disabled = desiredFiles.filter(({ path }) => path.endsWith('.timer') && !on.files.has(enabledBy(path)))
+      const wrong = [...new Set([...differing(on, desiredFiles), ...disabled])]
       if (wrong.length === 0) return []
-      const at = jobLayoutOf(want.cluster)
-      const change = putFiles(seen, host, 'install the timers for backups', wrong)
-      const timers = wanted.flatMap(({ path }) => (path.endsWith('.timer') ? [path] : []))
-      const { directory = '', secrets = {} } = want.cluster.backup ?? {}
+      const at = jobLayoutOf(desired.cluster)
+      const change = putFiles(observed, host, 'install the timers for backups', wrong)
+      const timers = desiredFiles.flatMap(({ path }) => (path.endsWith('.timer') ? [path] : []))
+      const { directory = '', secrets = {} } = desired.cluster.backup ?? {}
       const units = timers.map(unitOf).join(' ')
       const args = [units, Object.keys(secrets).join(' '), at.dir, directory, at.secrets]
       return [
@@ -46,8 +46,8 @@ const install = shellFile(import.meta.url, './install-timers.sh')
 /** Ends the backups of a host. The saved ones stay. */
 export const removeBackupTimer: EtcdStep = {
   name: 'timers for backups',
-  next: ({ cluster, keepsSecrets }, seen) =>
-    reachedHosts(seen).flatMap(([host, on]) => {
+  next: ({ cluster, keepsSecrets }, observed) =>
+    reachedHosts(observed).flatMap(([host, on]) => {
       const change = removal(cluster, on, [], keepsSecrets)
       return change === undefined ? [] : [hostChange(host, change)]
     }),
@@ -56,7 +56,7 @@ export const removeBackupTimer: EtcdStep = {
 function removal(
   cluster: Cluster,
   on: ReachedHost,
-  wanted: readonly DesiredFile[],
+  desiredFiles: readonly DesiredFile[],
   keepsSecrets = false,
 ): HostChange | undefined {
   const at = jobLayoutOf(cluster)
@@ -64,23 +64,23 @@ function removal(
   const secrets = pathsOf(all, 'secret')
   const folders = keepsSecrets && secrets.length > 0 ? at.cache : `${at.dir} ${at.cache}`
   // After an interrupted restore, only the secrets are left.
-  const files = [...pathsOf(all, 'text', 'script'), ...(wanted.length === 0 && !keepsSecrets ? secrets : [])]
-  const surplus = files.filter((path) => on.files.has(path) && !wanted.some((want) => want.path === path))
+  const files = [...pathsOf(all, 'text', 'script'), ...(desiredFiles.length === 0 && !keepsSecrets ? secrets : [])]
+  const surplus = files.filter((path) => on.files.has(path) && !desiredFiles.some((desired) => desired.path === path))
   if (surplus.length === 0) return undefined
   const timers = surplus.flatMap((path) => (path.endsWith('.timer') ? [unitOf(path)] : []))
   // The inventory may no longer have the directory.
   const settings = on.files.get(at.settings)?.text ?? ''
   const [, directory = cluster.backup?.directory ?? ''] = /^directory='(.*)'$/m.exec(settings) ?? []
-  const metrics = wanted.length === 0 ? (/^metrics='(.*\.prom)'$/m.exec(settings)?.slice(1) ?? []) : []
+  const metrics = desiredFiles.length === 0 ? (/^metrics='(.*\.prom)'$/m.exec(settings)?.slice(1) ?? []) : []
   return {
     what:
-      wanted.length === 0
+      desiredFiles.length === 0
         ? `remove the timers for backups, and keep those in ${directory}`
         : 'remove the timer for tests of backups',
     why: 'they are no longer wanted',
     script: {
       text: remove,
-      args: [timers.join(' '), wanted.length === 0 ? folders : '', ...metrics, ...surplus],
+      args: [timers.join(' '), desiredFiles.length === 0 ? folders : '', ...metrics, ...surplus],
     },
     timeoutMs: 60_000,
     after: (now) => ({ files: without(now, surplus) }),

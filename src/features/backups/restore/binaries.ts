@@ -6,10 +6,10 @@ import { hasVerifiedBinaries } from '../../../steps/binaries.ts'
 /** Gets the binaries to the controller. If their source fails, those on the hosts are enough, provided that every host has them. */
 export async function binariesForRestore(
   context: Pick<Bring, 'cluster' | 'emit' | 'signal'>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<BroughtBinaries | 'not-at-hand'> {
   const { cluster, emit, signal } = context
-  const hosts = reachedHosts(seen)
+  const hosts = reachedHosts(observed)
   const architectures = new Set(hosts.flatMap(([, on]) => on.architecture ?? []))
   try {
     return await bringBinaries({ cluster, emit, signal, architectures, download: true })

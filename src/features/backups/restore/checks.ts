@@ -31,19 +31,19 @@ export async function checkRestore(
   purpose: 'restore' | 'test' = 'restore',
 ): Promise<Problem[]> {
   const { cluster, emit, signal } = session
-  const seen = await observeWithPeers(session)
+  const observed = await observeWithPeers(session)
   const pki = new ClusterPki({ cluster, state: session.state, emit, replacesRevoked: true })
   const store = await pki.open()
   const restores = { ...snapshot, sha256: '', isProven: true }
   const facts = { cluster, store, isFormed: false, left: store?.left ?? [] }
   const obstacles = [
-    ...clusterProblems({ cluster, emit, signal, may: 'form', restores }, facts, afterTheEnd(cluster, seen)),
-    ...(await checkSpace(session, seen, snapshot.sizeBytes)),
-    ...(await thrownBy(() => binariesForRestore(session, seen))),
+    ...clusterProblems({ cluster, emit, signal, may: 'form', restores }, facts, afterTheEnd(cluster, observed)),
+    ...(await checkSpace(session, observed, snapshot.sizeBytes)),
+    ...(await thrownBy(() => binariesForRestore(session, observed))),
     ...expiredCaProblems(cluster, store, new Date()),
-    ...validityProblems(cluster, seen, store),
+    ...validityProblems(cluster, observed, store),
     ...(await thrownBy(async () => {
-      const isSigning = (await pki.toBeMade(store, seen)).length > 0 || lacksCertificates(cluster, store)
+      const isSigning = (await pki.toBeMade(store, observed)).length > 0 || lacksCertificates(cluster, store)
       if (isSigning && purpose === 'restore') await session.state.provePassphrase(store)
     })),
     ...(await thrownBy(async () => refuseUnwritable(store?.folder ?? cluster.pki.dir, 'the new cluster'))),
@@ -54,8 +54,8 @@ export async function checkRestore(
 }
 
 /** The hosts as the checks of a new cluster will find them. */
-function afterTheEnd(cluster: Cluster, seen: ObservedState): ObservedState {
-  return reachedHosts(seen).reduce((state, [host, on]) => {
+function afterTheEnd(cluster: Cluster, observed: ObservedState): ObservedState {
+  return reachedHosts(observed).reduce((state, [host, on]) => {
     const own = clusterOn(cluster, host)
     return withHost(state, host, () => ({
       formed: undefined,
@@ -66,7 +66,7 @@ function afterTheEnd(cluster: Cluster, seen: ObservedState): ObservedState {
       dataEntries: on.dataEntries.filter((entry) => entry !== 'member'),
       walEntries: on.walEntries.filter((entry) => entry !== 'member'),
     }))
-  }, seen)
+  }, observed)
 }
 
 async function observeWithPeers({ cluster, connections, emit, signal }: Session): Promise<ObservedState> {

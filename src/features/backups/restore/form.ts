@@ -24,7 +24,7 @@ interface Forming {
   /** The source, if the command has read it already. */
   snapshot?: SnapshotToRestore
   /** Further reasons not to end the old cluster. */
-  moreProblems?: (seen: ObservedState) => Problem[]
+  moreProblems?: (observed: ObservedState) => Problem[]
 }
 
 /** Ends the old cluster, if there is one, and forms the new one. `pki/` records the end in between, so that no resumed run ends the new one. */
@@ -53,10 +53,10 @@ export async function formCluster(
     intent: { ...intent, stays: true },
   } as const
   const outcome = await runStages(session, playbook.stages, options, running)
-  await (await session.state.openPki())?.rememberEtcdRevision(highestRevision(outcome.seen))
+  await (await session.state.openPki())?.rememberEtcdRevision(highestRevision(outcome.observed))
 
   const rejection = await withLocks(session, async (locked) => {
-    const error = await proveWrites(locked, outcome.seen, data.alarms)
+    const error = await proveWrites(locked, outcome.observed, data.alarms)
     // Also after a rejected write, as the record would block its repair.
     if (intent.stays !== true) await endIntent(intent, contextOf(locked))
     return error

@@ -42,12 +42,12 @@ export function checkGone(
 }
 
 /** A host that refuses the login is alive, and may have the newest data. */
-export function checkSilent({ nodes }: Cluster, seen: ObservedState): Problem[] {
+export function checkSilent({ nodes }: Cluster, observed: ObservedState): Problem[] {
   return nodes.flatMap((node) => {
-    const found = seen.hosts.get(node.name)
+    const found = observed.hosts.get(node.name)
     if (found?.kind !== 'unreachable' || found.error instanceof HostSilent) return []
     const also = [`this host may be alive; if you know that its member is gone, delete ${node.name} from the inventory`]
-    return unreachableProblems(node, seen, { forming: true, also })
+    return unreachableProblems(node, observed, { forming: true, also })
   })
 }
 
@@ -86,11 +86,11 @@ export function checkStillConnected(cluster: Cluster, all: ObservedState, gone: 
 
 /** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
 async function checkReallyGone(now: Situation): Promise<Problem[]> {
-  const { session, seen, clusterId, hasEnded } = now
+  const { session, observed, clusterId, hasEnded } = now
   // A member that an earlier run has given up must not keep the new cluster from being completed.
   const gone = now.settled === undefined ? now.gone : now.missing
   const { cluster, connections, signal } = session
-  const node = cluster.nodes.find(({ name }) => survivorsOf(cluster, seen).includes(name))
+  const node = cluster.nodes.find(({ name }) => survivorsOf(cluster, observed).includes(name))
   const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
   const [states, asked] = await Promise.all([
     observeEnded(session, gone),

@@ -7,8 +7,8 @@ import { reached, reachedHosts, type ObservedState } from '../../../observe/stat
 import { isSamePlace, type RecordedMember } from '../../../pki/state.ts'
 
 /** The nodes whose hosts answer and have the database of a member. */
-export function survivorsOf(cluster: Cluster, seen: ObservedState): NodeName[] {
-  return reachedHosts(seen).flatMap(([name, on]) =>
+export function survivorsOf(cluster: Cluster, observed: ObservedState): NodeName[] {
+  return reachedHosts(observed).flatMap(([name, on]) =>
     on.files.has(`${clusterOn(cluster, name).paths.data}/member/snap`) ? [name] : [],
   )
 }
@@ -17,10 +17,10 @@ export function survivorsOf(cluster: Cluster, seen: ObservedState): NodeName[] {
 export function oldMembers(
   { nodes }: Cluster,
   recorded: readonly RecordedMember[],
-  seen: ObservedState,
+  observed: ObservedState,
 ): RecordedMember[] {
   const [model] = nodes
-  const unrecorded = (memberList(seen) ?? []).flatMap(({ id, name, peerUrls }) => {
+  const unrecorded = (memberList(observed) ?? []).flatMap(({ id, name, peerUrls }) => {
     const place = placeIn(peerUrls[0] ?? '')
     if (model === undefined || place === undefined) return []
     const isKnown = recorded.some((member) => member.name === name || member.peer.address === place.address)
@@ -36,14 +36,14 @@ export function oldMembers(
 export function missingMembers(
   cluster: Cluster,
   old: readonly RecordedMember[],
-  seen: ObservedState,
+  observed: ObservedState,
 ): RecordedMember[] {
   const hasMoved = ({ name }: Node): boolean => {
-    const on = reached(seen, name)
+    const on = reached(observed, name)
     return on !== undefined && memberNameOn(cluster, on) === name
   }
   return [
-    ...cluster.nodes.filter(({ name }) => reached(seen, name) === undefined),
+    ...cluster.nodes.filter(({ name }) => reached(observed, name) === undefined),
     ...old.filter((member) => !isAmong(cluster.nodes, member) && !hasMoved(member)),
   ]
 }

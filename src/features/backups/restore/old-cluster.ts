@@ -15,11 +15,11 @@ import { restorationOf } from './recorded.ts'
 import { traitsOf } from '../../../engine/operation-traits.ts'
 
 /** Reasons not to end the members on these hosts: they may belong to another cluster or node. */
-export function checkOldMembers(cluster: Cluster, seen: ObservedState, clusterId: string): Promise<Problem[]> {
+export function checkOldMembers(cluster: Cluster, observed: ObservedState, clusterId: string): Promise<Problem[]> {
   return firstProblems([
-    () => checkData(cluster, seen, clusterId),
-    () => checkClusterId(seen, clusterId),
-    () => wrongHostProblems(cluster, seen),
+    () => checkData(cluster, observed, clusterId),
+    () => checkClusterId(observed, clusterId),
+    () => wrongHostProblems(cluster, observed),
   ])
 }
 
@@ -55,8 +55,8 @@ export function keepingOldCluster(session: Session): Cancellation {
 }
 
 /** The newest data may be on a disk that is only not mounted. */
-function checkData(cluster: Cluster, seen: ObservedState, clusterId: string): Problem[] {
-  return reachedHosts(seen).flatMap(([name, on]) =>
+function checkData(cluster: Cluster, observed: ObservedState, clusterId: string): Problem[] {
+  return reachedHosts(observed).flatMap(([name, on]) =>
     unmounted(clusterOn(cluster, name), on).length > 0
       ? notMounted(cluster, name, on)
       : checkHostIsOurs(cluster, name, on, clusterId),

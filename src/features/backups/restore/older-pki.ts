@@ -15,8 +15,8 @@ import { certificatesIn, checkPkiMatch } from '../../../preflight/pki-match.ts'
 import type { Situation } from './situation.ts'
 
 /** The newest copy of `pki/` may be lost with the controller. An older one is enough for a new cluster if it has a CA that the hosts trust. */
-export function checkSameCa(cluster: Cluster, seen: ObservedState, store: PkiStore | undefined): Problem[] {
-  return reachedHosts(seen).flatMap(([host, on]) => {
+export function checkSameCa(cluster: Cluster, observed: ObservedState, store: PkiStore | undefined): Problem[] {
+  return reachedHosts(observed).flatMap(([host, on]) => {
     const problems = checkPkiMatch(cluster, { hosts: new Map([[host, on]]) }, store)
     if (store !== undefined && trustsOurCa(cluster, on, store))
       return problems.map(({ error: { message } }) =>
@@ -33,20 +33,20 @@ export function checkSameCa(cluster: Cluster, seen: ObservedState, store: PkiSto
 /** The ID of the cluster that exists now: the one in `pki/`, unless the hosts have a later one that this copy does not know. */
 export function presentClusterId(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   store: PkiStore | undefined,
 ): string | undefined {
-  return (laterCluster(cluster, seen, store) ?? store?.formed)?.clusterId
+  return (laterCluster(cluster, observed, store) ?? store?.formed)?.clusterId
 }
 
 /** Copies from the hosts to `pki/` what it lacks, before their files are removed. Otherwise revoked clients could connect again. */
-export async function updateOlderPki({ session, seen }: Situation): Promise<void> {
+export async function updateOlderPki({ session, observed }: Situation): Promise<void> {
   const { cluster } = session
   const store = await session.state.openPkiToSign()
   if (store === undefined) return
-  const revocations = await lackedRevocations(cluster, seen, store)
+  const revocations = await lackedRevocations(cluster, observed, store)
   if (revocations.length > 0) await store.revoke(revocations, crlTimes(cluster, new Date()))
-  const later = laterCluster(cluster, seen, store)
+  const later = laterCluster(cluster, observed, store)
   if (later === undefined) return
   await store.close(new Date(later.formedAt), [])
   await store.rememberFormed({ ...later, formedAt: new Date(later.formedAt) })
@@ -54,11 +54,11 @@ export async function updateOlderPki({ session, seen }: Situation): Promise<void
 
 function laterCluster(
   cluster: Cluster,
-  seen: ObservedState,
+  observed: ObservedState,
   store: PkiStore | undefined,
 ): ObservedFormedMarker | undefined {
   if (store === undefined) return undefined
-  const hosts = reachedHosts(seen).flatMap(([, on]) => (on.formed === undefined ? [] : [on]))
+  const hosts = reachedHosts(observed).flatMap(([, on]) => (on.formed === undefined ? [] : [on]))
   const formed = hosts[0]?.formed
   if (formed?.cluster !== cluster.name) return undefined
   const isOurs = hosts.every((on) => on.formed?.clusterId === formed.clusterId && trustsOurCa(cluster, on, store))

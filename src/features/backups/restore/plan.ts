@@ -23,7 +23,7 @@ export async function recordOf(
   { name, finish, args: own }: Pick<OperationRecord, 'name' | 'finish' | 'args'>,
 ): Promise<OperationRecord> {
   const before = earlier ?? {
-    replaced: await recordedOperation(whole.state, found.seen),
+    replaced: await recordedOperation(whole.state, found.observed),
     ...(store === undefined && { hasNewCa: true }),
   }
   const args = { ...before, ...own, clusterId, gone, survivors, members: initialCluster(session.cluster) }
@@ -89,6 +89,6 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
 }
 
 /** Older releases cannot raise the revision. Clients cannot have written this much since the start. */
-export function isRaised(revision: number, seen: ObservedState): boolean {
-  return highestRevision(seen) > revision + 100_000_000
+export function isRaised(revision: number, observed: ObservedState): boolean {
+  return highestRevision(observed) > revision + 100_000_000
 }

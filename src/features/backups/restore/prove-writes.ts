@@ -16,13 +16,13 @@ import type { Session } from '../../../session/session.ts'
  */
 export async function proveWrites(
   { cluster, connections, emit, signal, fence }: Session,
-  seen: ObservedState,
+  observed: ObservedState,
   stored: number | undefined,
 ): Promise<DeployError | undefined> {
   const [node] = cluster.nodes
   if (node === undefined) return undefined
-  const alarms = activeAlarms(seen)
-  const ids = memberList(seen)?.map(({ id }) => id)
+  const alarms = activeAlarms(observed)
+  const ids = memberList(observed)?.map(({ id }) => id)
   const disarms = stored !== 0 && areOfOldMembers(alarms, ids)
   const what = disarms ? 'clear the alarms of the old cluster, and try a write' : 'try a write'
   const script = { text: prove, args: [disarms ? 'yes' : '', ...memberAccess(cluster, node)] }

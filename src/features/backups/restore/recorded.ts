@@ -45,10 +45,10 @@ export function restorationOf({ args }: OperationRecord): Restoration {
 export function isUntouched(
   cluster: Cluster,
   { survivors, clusterId }: Pick<Restoration, 'survivors' | 'clusterId'>,
-  seen: ObservedState,
+  observed: ObservedState,
 ): boolean {
-  const withOldData = survivorsOf(cluster, seen).filter((name) => {
-    const on = reached(seen, name)
+  const withOldData = survivorsOf(cluster, observed).filter((name) => {
+    const on = reached(observed, name)
     return (on?.logIds ?? on?.formed)?.clusterId === clusterId
   })
   return survivors.length > 0 && survivors.every((name) => withOldData.includes(name))
@@ -57,8 +57,8 @@ export function isUntouched(
 export const recordedRestoration = {
   // Only the command itself has the data that its stages need.
   stages: () => Promise.resolve(undefined),
-  progress: (cluster, record, seen) =>
-    isUntouched(cluster, restorationOf(record), seen)
+  progress: (cluster, record, observed) =>
+    isUntouched(cluster, restorationOf(record), observed)
       ? nothingChanged
       : { kind: 'changed', why: 'the data of the old cluster is no longer in place', next: [finishLine(record)] },
 } satisfies RecordedOperation

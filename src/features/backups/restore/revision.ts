@@ -6,12 +6,12 @@ import type { Situation } from './situation.ts'
 import { highestRevision } from '../../../observe/highest-revision.ts'
 
 /** Returns by how much a restore must raise this revision. A watch from a revision that the cluster has not reached gets no event and no error. */
-export async function raiseFor({ session, seen, store, earlier }: Situation, revision: number): Promise<number> {
+export async function raiseFor({ session, observed, store, earlier }: Situation, revision: number): Promise<number> {
   // The backups are one source among several, and must not keep the cluster from coming back.
   const backups = session.cluster.backup === undefined ? [] : await readBackups(session).catch(() => [])
   // An interrupted run may have stopped the members, which then report no revision.
   const before = (earlier?.source?.revision ?? 0) + (earlier?.raise ?? 0) - leastRaise
-  return raiseAbove(revision, store, [highestRevision(seen), before, ...backups.map((backup) => backup.revision)])
+  return raiseAbove(revision, store, [highestRevision(observed), before, ...backups.map((backup) => backup.revision)])
 }
 
 export function raiseAbove(
@@ -26,8 +26,8 @@ export function raiseAbove(
 }
 
 /** Tells the revision of the source from that of the new cluster, which is far higher. */
-export function revisionsText(saved: number | undefined, seen: ObservedState): string {
+export function revisionsText(saved: number | undefined, observed: ObservedState): string {
   if (saved === undefined) return ''
-  const now = highestRevision(seen)
+  const now = highestRevision(observed)
   return ` up to revision ${saved}${now > saved ? `, and continues from revision ${now}` : ''}`
 }

@@ -15,7 +15,7 @@ import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
 export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'> {
   /** Only the hosts of the new cluster. */
   session: Session
-  seen: ObservedState
+  observed: ObservedState
   store: PkiStore | undefined
   /** The members among `gone` that no earlier run has given up. */
   missing: RecordedMember[]
@@ -32,7 +32,7 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
 /** `present`: the ID of the cluster that a new operation would replace. */
 export function situationOf(
   whole: Session,
-  { seen: all, own }: Found,
+  { observed: all, own }: Found,
   store: PkiStore | undefined,
   present: string | undefined,
 ): Situation {
@@ -47,15 +47,15 @@ export function situationOf(
     .map((member): RecordedMember => ({ ...member, settings: {}, gone: true }))
   const gone = [...confirmed, ...missing]
   const cluster = { ...whole.cluster, nodes: whole.cluster.nodes.filter((node) => !isAmong(gone, node)) }
-  const seen = hostsOf(cluster, all)
+  const observed = hostsOf(cluster, all)
   const session = {
     ...whole,
     cluster,
-    connections: new Map([...whole.connections].filter(([name]) => seen.hosts.has(name))),
+    connections: new Map([...whole.connections].filter(([name]) => observed.hosts.has(name))),
   }
-  const survivors = settled?.survivors ?? survivorsOf(cluster, seen)
+  const survivors = settled?.survivors ?? survivorsOf(cluster, observed)
   const total = Math.max(old.length, survivors.length + gone.length)
-  return { session, seen, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded }
+  return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded }
 }
 
 /** Members with different member lists cannot form a cluster. Only a host that is gone is a reason to start over. */
@@ -77,7 +77,7 @@ export function checkSameMembers(
 }
 
 /** The member list of a cluster with quorum is newer than `pki/`. */
-function membersOf({ cluster }: Session, store: PkiStore, seen: ObservedState): RecordedMember[] {
-  const old = oldMembers(cluster, store.formed?.members ?? membersByCertificate(cluster, store), seen)
-  return hasQuorum(cluster, seen) ? old.filter((member) => mayStillBeMember(cluster, member, seen)) : old
+function membersOf({ cluster }: Session, store: PkiStore, observed: ObservedState): RecordedMember[] {
+  const old = oldMembers(cluster, store.formed?.members ?? membersByCertificate(cluster, store), observed)
+  return hasQuorum(cluster, observed) ? old.filter((member) => mayStillBeMember(cluster, member, observed)) : old
 }

@@ -11,8 +11,8 @@ import { shellFile } from '../../../base/shell-file.ts'
 import type { Session } from '../../../session/session.ts'
 
 /** The old data is only renamed, so it frees no space for the new cluster. */
-export async function checkSpace(session: Session, seen: ObservedState, sizeBytes: number): Promise<Problem[]> {
-  const found = reachedHosts(seen).flatMap(([host, on]) =>
+export async function checkSpace(session: Session, observed: ObservedState, sizeBytes: number): Promise<Problem[]> {
+  const found = reachedHosts(observed).flatMap(([host, on]) =>
     shortages(clusterOn(session.cluster, host), on, sizeBytes).map((short) => describe(session, host, on, short)),
   )
   return (await Promise.all(found)).flat()

@@ -30,18 +30,18 @@ import { stopMembers } from './stop-members.ts'
  * that data is in place, because a boot starts the members again.
  */
 export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
-  const { session: whole, seen, hasEnded, earlier } = now
+  const { session: whole, observed, hasEnded, earlier } = now
   const { cluster } = whole
-  const served = reachedHosts(seen)
-    .filter(([name, on]) => on.files.has(layoutOf(cluster).wasReady) && survivorsOf(cluster, seen).includes(name))
+  const served = reachedHosts(observed)
+    .filter(([name, on]) => on.files.has(layoutOf(cluster).wasReady) && survivorsOf(cluster, observed).includes(name))
     .map(([name]) => name)
-  const attempt = abandonedAttempt(cluster, seen)
+  const attempt = abandonedAttempt(cluster, observed)
   if (!hasEnded || attempt === undefined) return {}
-  const data = await largestDatabase(whole, survivorsOf(cluster, seen))
-  refuse(whole, [...checkQuota(cluster, data), ...(await checkSpace(whole, seen, data.sizeBytes))])
+  const data = await largestDatabase(whole, survivorsOf(cluster, observed))
+  refuse(whole, [...checkQuota(cluster, data), ...(await checkSpace(whole, observed, data.sizeBytes))])
   if (served.length === 0) return {}
   return withLocks(whole, async (session) => {
-    await stopMembers(session, seen)
+    await stopMembers(session, observed)
     const copies: DataFile[] = []
     for (const name of served) {
       const file = copyPath(session, attempt.clusterId, name)
@@ -76,8 +76,8 @@ interface Attempt {
 }
 
 /** The settings of a member are written before its data, and removed after it. */
-function abandonedAttempt(cluster: Cluster, seen: ObservedState): Attempt | undefined {
-  return reachedHosts(seen).flatMap(([, on]) => attemptOn(cluster, on) ?? [])[0]
+function abandonedAttempt(cluster: Cluster, observed: ObservedState): Attempt | undefined {
+  return reachedHosts(observed).flatMap(([, on]) => attemptOn(cluster, on) ?? [])[0]
 }
 
 function attemptOn(cluster: Cluster, on: ReachedHost): Attempt | undefined {

@@ -15,12 +15,12 @@ import { shellFile } from '../../../base/shell-file.ts'
  */
 export const restoreData: EtcdStep = {
   name: 'data of the snapshot',
-  next: (want, seen) => {
-    const { cluster, formation, restores } = want
+  next: (desired, observed) => {
+    const { cluster, formation, restores } = desired
     if (restores === undefined || formation.kind === 'formed') return []
     const at = layoutOf(cluster)
     const { user, group } = cluster.service
-    return changeEach(seen, (on, host) => {
+    return changeEach(observed, (on, host) => {
       const node = cluster.nodes.find(({ name }) => name === host)
       const own = clusterOn(cluster, host)
       const { data, wal = '' } = own.paths

@@ -7,9 +7,9 @@ import { stopAll } from '../../../steps/stop.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 
 /** Stops all members, so that their databases can be copied. The caller holds the locks. */
-export async function stopMembers(session: Session, seen: ObservedState, firstWave = 1): Promise<void> {
-  const want = { cluster: session.cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
-  for (const [index, wave] of allWaves({ steps: [stopAll] }, want, seen).entries())
+export async function stopMembers(session: Session, observed: ObservedState, firstWave = 1): Promise<void> {
+  const desired = { cluster: session.cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
+  for (const [index, wave] of allWaves({ steps: [stopAll] }, desired, observed).entries())
     throwAll(await applyWave(session, wave, firstWave + index))
 }
 

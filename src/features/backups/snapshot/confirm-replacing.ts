@@ -20,13 +20,13 @@ import { highestRevision } from '../../../observe/highest-revision.ts'
 
 /** Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo the restore. */
 export async function confirmReplacing(now: Situation, source: Source, options: { snapshot?: boolean }): Promise<void> {
-  const { session, seen, gone } = now
+  const { session, observed, gone } = now
   const { cluster, ask, emit } = session
-  const revision = highestRevision(seen)
+  const revision = highestRevision(observed)
   const saved = options.snapshot === false || revision === 0 ? undefined : await savePresent(session)
   try {
     // Data that was deleted under a running member cannot be renamed, so only the snapshot keeps it.
-    const deleted = checkDeletedData(cluster, seen)
+    const deleted = checkDeletedData(cluster, observed)
     if (saved === undefined) refuse(session, deleted)
     else
       for (const { error } of asWarnings(deleted))
@@ -43,8 +43,8 @@ export async function confirmReplacing(now: Situation, source: Source, options: 
       ...(saved !== undefined && compare(saved, source)),
     })
     emit({ type: 'warning', message: loss })
-    warnOfV2Keys(session, seen)
-    const v2 = v2Sentence(v2KeysOf(seen))
+    warnOfV2Keys(session, observed)
+    const v2 = v2Sentence(v2KeysOf(observed))
     const question = [
       `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with the data of ${source.from}.`,
       'The writes described above are lost. The old data is renamed, not deleted.',

@@ -10,13 +10,18 @@ import { startOver } from '../restore/form.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 
 /** Finds hosts with an etcd that is not managed by etcd-deploy. `down`, which the next check suggests, would not remove it. */
-export function checkHostsAreFree(cluster: Cluster, seen: ObservedState): Problem[] {
-  return cluster.nodes.flatMap((node) => checkHostIsFree(cluster, node, seen))
+export function checkHostsAreFree(cluster: Cluster, observed: ObservedState): Problem[] {
+  return cluster.nodes.flatMap((node) => checkHostIsFree(cluster, node, observed))
 }
 
 /** Refuses hosts with a member. `formed` is true if `pki/` knows their cluster: then the command `replacing` can replace it. */
-export function checkNoCluster(cluster: Cluster, seen: ObservedState, formed: boolean, replacing: string): Problem[] {
-  const held = reachedHosts(seen).flatMap(([host, on]) =>
+export function checkNoCluster(
+  cluster: Cluster,
+  observed: ObservedState,
+  formed: boolean,
+  replacing: string,
+): Problem[] {
+  const held = reachedHosts(observed).flatMap(([host, on]) =>
     on.formed !== undefined || on.process !== undefined || hasMemberData(clusterOn(cluster, host), on) ? [host] : [],
   )
   if (!formed && held.length === 0) return []

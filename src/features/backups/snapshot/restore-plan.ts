@@ -43,7 +43,7 @@ import { replaceName, restoreName } from './operation-names.ts'
 export async function planRestore(whole: Session, options: RestoreOptions, given: Given, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)
   const store = await whole.state.openPki()
-  const present = presentClusterId(whole.cluster, found.seen, store)
+  const present = presentClusterId(whole.cluster, found.observed, store)
   const replaces = options.replace === true
   const now = situationOf(whole, found, store, replaces ? present : undefined)
   const { session, settled, clusterId } = now
@@ -55,7 +55,7 @@ export async function planRestore(whole: Session, options: RestoreOptions, given
   const lines = { same: lineFor(word), replacing: lineFor(word, true) }
 
   // The hosts come first, because fetching and testing a backup takes long.
-  const ofHosts = await checkHosts(whole, found.seen, now, { named, present, ...lines })
+  const ofHosts = await checkHosts(whole, found.observed, now, { named, present, ...lines })
   const isRefused = ofHosts.some(({ warning }) => warning !== true)
   const ofFile = isRefused && given.file !== undefined ? checkSnapshotFits(whole.cluster, given.file.snapshot) : []
   refuse(session, [...ofFile, ...ofHosts])
@@ -86,7 +86,7 @@ export async function planRestore(whole: Session, options: RestoreOptions, given
     },
     ...((clusterId !== undefined || now.gone.length > 0) && withoutGoneNodes(whole, now)),
     run: (_, running) => formCluster(session, options, running, { snapshot }),
-    report: (_, { seen }, { intent }) => report(session, restorationOf(intent.operation), source, seen),
+    report: (_, { observed }, { intent }) => report(session, restorationOf(intent.operation), source, observed),
   }
 }
 
@@ -102,19 +102,19 @@ interface Request {
 
 /** Reasons not to use these hosts, whatever the snapshot is. */
 async function checkHosts(whole: Session, all: ObservedState, now: Situation, request: Request): Promise<Problem[]> {
-  const { session, seen, store, clusterId, settled, hasEnded } = now
+  const { session, observed, store, clusterId, settled, hasEnded } = now
   const { cluster } = session
   const { named, present, same, replacing } = request
   const isNew = settled === undefined
   const problems = await firstProblems([
-    () => (isNew && clusterId === undefined ? checkHostsAreFree(cluster, seen) : []),
-    () => (isNew && clusterId === undefined ? checkNoCluster(cluster, seen, present !== undefined, replacing) : []),
+    () => (isNew && clusterId === undefined ? checkHostsAreFree(cluster, observed) : []),
+    () => (isNew && clusterId === undefined ? checkNoCluster(cluster, observed, present !== undefined, replacing) : []),
     () => (settled !== undefined && hasEnded ? checkSameMembers(whole, settled, startOver('FILE')) : []),
     () => (clusterId === undefined || cluster.nodes.length === 0 ? checkReached(whole, all, now, named, same) : []),
-    () => (isNew && clusterId !== undefined ? checkOldMembers(cluster, seen, clusterId) : []),
+    () => (isNew && clusterId !== undefined ? checkOldMembers(cluster, observed, clusterId) : []),
     () => checkGone(whole, all, now, named),
   ])
-  return problems.length === 0 && isNew && clusterId !== undefined ? checkSameCa(cluster, seen, store) : problems
+  return problems.length === 0 && isNew && clusterId !== undefined ? checkSameCa(cluster, observed, store) : problems
 }
 
 /** Without an old cluster, a silent host more often has a wrong address than a dead member, so only `--gone` leaves it out. */
@@ -146,15 +146,15 @@ async function backupOf(now: Situation, name: string | undefined, options: Resto
   return { from: backup.name, kind: 'backup', time: backup.time, snapshot }
 }
 
-async function report(session: Session, recorded: Restoration, source: Source, seen: ObservedState): Promise<void> {
+async function report(session: Session, recorded: Restoration, source: Source, observed: ObservedState): Promise<void> {
   const { cluster, emit } = session
   const { revision } = source.snapshot
   reportNewCluster(session, recorded)
   emit({
     type: 'note',
-    message: `the cluster has the data of ${source.from}${revisionsText(revision, seen)}; restart all clients that watch it (kube-apiserver, controllers, schedulers)`,
+    message: `the cluster has the data of ${source.from}${revisionsText(revision, observed)}; restart all clients that watch it (kube-apiserver, controllers, schedulers)`,
   })
-  if (!isRaised(revision ?? 0, seen))
+  if (!isRaised(revision ?? 0, observed))
     emit({
       type: 'warning',
       message: `etcd ${cluster.version} cannot raise the revision, so clients that keep watching miss changes without an error`,

@@ -30,10 +30,10 @@ export function snapshotTest(word: string | undefined, options: SnapshotTestOpti
   return toExitCode(options, () =>
     withGiven(word, options, ({ file, name }) =>
       withSession({ command: 'snapshot test' }, options, async (session) => {
-        const seen = await observeHosts(session)
-        if (file === undefined) await testBackup(session, seen, { name, clusterId: options.clusterId })
+        const observed = await observeHosts(session)
+        if (file === undefined) await testBackup(session, observed, { name, clusterId: options.clusterId })
         else await testGiven(session, file)
-        warnOfV2Keys(session, seen)
+        warnOfV2Keys(session, observed)
         return exitCode.done
       }),
     ),
@@ -48,11 +48,11 @@ async function testGiven(session: Session, { from, snapshot }: Source): Promise<
 /** The controller reads the release and the authentication from a copy, which is deleted afterwards. */
 async function testBackup(
   session: Session,
-  seen: ObservedState,
+  observed: ObservedState,
   choice: { name: string | undefined; clusterId: string | undefined },
 ): Promise<void> {
   const { cluster, emit } = session
-  const presentId = reachedHosts(seen).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
+  const presentId = reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
   const backup = await chooseBackup(session, { ...choice, presentId })
   const { name, host, suspect } = backup
   const local = join(session.state.snapshotFolder(), `${name}.test-${randomBytes(4).toString('hex')}.db`)

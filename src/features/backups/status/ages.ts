@@ -74,8 +74,8 @@ function latest(
 }
 
 /** The longest time for which a host has had this file unchanged. */
-function installedForS({ seen, now }: StatusFacts, path: string): number | undefined {
-  const ages = reachedHosts(seen).flatMap(([, on]) => {
+function installedForS({ observed, now }: StatusFacts, path: string): number | undefined {
+  const ages = reachedHosts(observed).flatMap(([, on]) => {
     const file = on.files.get(path)
     return file === undefined ? [] : [now.getTime() / 1000 - file.modifiedS]
   })

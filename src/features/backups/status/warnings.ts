@@ -21,7 +21,7 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
   const urgent = [
     ...listingWarnings(backupHosts),
     ...each(lowSpaceProblems),
-    ...each((wanted, host) => unusable(wanted, host, clusterId)),
+    ...each((desired, host) => unusable(desired, host, clusterId)),
     ...fullDisks(facts, listed),
   ]
   // One failed run is no emergency: the next one may succeed before the newest backup is too old.
@@ -57,9 +57,9 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
 }
 
 /** The member stops if it cannot create its next log file. */
-function fullDisks({ cluster, seen }: StatusFacts, listed: readonly ListedHost[]): Problem[] {
+function fullDisks({ cluster, observed }: StatusFacts, listed: readonly ListedHost[]): Problem[] {
   const named = listed.filter(({ disk }) => disk.isShared && disk.freeBytes < twoLogFiles).map(({ host }) => host)
-  return reachedHosts(seen).flatMap(([host, on]) => {
+  return reachedHosts(observed).flatMap(([host, on]) => {
     const { data, wal = data } = clusterOn(cluster, host).paths
     const full = [data, wal].find((path) => 1024 * (on.space.get(path)?.freeKiB ?? Infinity) < twoLogFiles)
     if (full === undefined || on.process === undefined || named.includes(host)) return []

@@ -4,15 +4,15 @@ import type { CertificateEntry, ObservedCertificate, Use } from './entry.ts'
 /** Lists every certificate of a cluster: of CAs, members and clients. With `issued`, the list has replaced certificates too. */
 export function certificateEntries(
   store: PkiStore,
-  seen: readonly ObservedCertificate[] = [],
+  observed: readonly ObservedCertificate[] = [],
   issued: readonly StoredLeaf[] = [],
 ): CertificateEntry[] {
-  return [...authorityEntries(store, seen), ...leafEntries(store, seen, issued)]
+  return [...authorityEntries(store, observed), ...leafEntries(store, observed, issued)]
 }
 
 /** Lists the CAs of `pki/`, then other CAs that hosts trust. */
-function authorityEntries(store: PkiStore, seen: readonly ObservedCertificate[]): CertificateEntry[] {
-  const onHosts = seen.filter(({ use }) => use === 'CA')
+function authorityEntries(store: PkiStore, observed: readonly ObservedCertificate[]): CertificateEntry[] {
+  const onHosts = observed.filter(({ use }) => use === 'CA')
   const files = new Map(onHosts.map(({ host, name }) => [`${host} ${name}`, { host, name }]))
   const ours = store.authorities.map(({ generation, certificate }): CertificateEntry => {
     const copies = onHosts.filter((each) => each.certificate.fingerprint === certificate.fingerprint)
@@ -52,12 +52,12 @@ function authorityEntries(store: PkiStore, seen: readonly ObservedCertificate[])
 /** Lists the certificates of members, then those of clients, by name. */
 function leafEntries(
   store: PkiStore,
-  seen: readonly ObservedCertificate[],
+  observed: readonly ObservedCertificate[],
   issued: readonly StoredLeaf[],
 ): CertificateEntry[] {
   const key = ({ use, name }: { use: Use; name: string }): string => `${use}/${name}`
   const current = currentLeaves(store)
-  const leaves = seen.filter(({ use }) => use !== 'CA')
+  const leaves = observed.filter(({ use }) => use !== 'CA')
   const copiesOf = Map.groupBy(leaves, key)
   const inPki = current.map((leaf): CertificateEntry => {
     const copies = copiesOf.get(key({ use: leaf.kind, name: leaf.name })) ?? []

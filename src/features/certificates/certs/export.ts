@@ -30,7 +30,7 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
       const next = `to issue one: etcd-deploy certs issue ${name}`
       throw usageError(`there is no client certificate ${name}`, next)
     }
-    if (store.isRevoked(leaf.serial)) session.tell(`${name} is revoked: members reject it`)
+    if (store.isRevoked(leaf.serial)) session.printNote(`${name} is revoked: members reject it`)
     if (options.format === 'pem') await exportPem(session, store, leaf, options)
     else if (options.format === 'p12') await exportPkcs12(session, store, leaf, options)
     else await exportSecret(session, store, leaf, options)
@@ -43,7 +43,7 @@ async function exportPem(session: LocalSession, store: PkiStore, leaf: StoredLea
   const directory = resolve(out ?? leaf.name)
   await confirmOverwrite(session, store, directory, leaf.name)
   await writeClientFiles(store, leaf, directory)
-  session.tell(`${directory}: ca.crt, ${leaf.name}.crt and ${leaf.name}.key`)
+  session.printNote(`${directory}: ca.crt, ${leaf.name}.crt and ${leaf.name}.key`)
 }
 
 async function exportPkcs12(session: LocalSession, store: PkiStore, leaf: StoredLeaf, options: ExportOptions) {
@@ -61,12 +61,12 @@ async function exportSecret(session: LocalSession, store: PkiStore, leaf: Stored
   else await replaceIfAllowed(session, resolve(out), yaml)
 }
 
-async function replaceIfAllowed({ ask, tell }: LocalSession, path: string, content: Secret | Secret<Uint8Array>) {
+async function replaceIfAllowed({ ask, printNote }: LocalSession, path: string, content: Secret | Secret<Uint8Array>) {
   if (existsSync(path) && !(await ask.confirm(`${path} already exists. Overwrite it?`, '--yes'))) {
     throw refusedError({ message: `nothing was written: ${path} already exists` })
   }
   await writeFiles([{ path, content, mode: 0o600 }])
-  tell(`${path}: certificate, key and the CA to trust`)
+  printNote(`${path}: certificate, key and the CA to trust`)
 }
 
 /** Returns a Kubernetes Secret of type `kubernetes.io/tls`. It also has `ca.crt`, which most charts and operators expect. */

@@ -18,7 +18,7 @@ export interface ImportOptions extends CommonOptions {
 
 export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
   return withLocalSession(options, async (session) => {
-    const { cluster, tell, store } = session
+    const { cluster, printNote, store } = session
     const source = sourceOf(options)
     const now = new Date()
     const file = 'p12' in source ? source.p12 : source.key
@@ -32,11 +32,11 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     if (!isKnown) refuseUnfitCa(cluster, ca.certificate)
     const leftOut = namesLeftOut(cluster, ca.certificate)
     if (leftOut.length > 0)
-      tell(
+      printNote(
         `the CA does not allow ${leftOut.join(', ')}: certificates of members omit these names, which etcd does not need`,
       )
     if (!signedBy(ca.certificate, ca.certificate))
-      tell(
+      printNote(
         `members and clients will trust "${ca.certificate.subject}" itself, but no other CA of "${ca.certificate.issuer}"`,
       )
     const revoked = options.crl === undefined ? [] : await readForeignCrl(options.crl, ca.certificate)
@@ -44,7 +44,7 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     const subject = ca.certificate.subject
     if (store === undefined) {
       await session.state.importPki({ ca, revoked }, times)
-      tell(`${cluster.pki.dir}: imported the CA "${subject}"; etcd-deploy up will issue certificates from it`)
+      printNote(`${cluster.pki.dir}: imported the CA "${subject}"; etcd-deploy up will issue certificates from it`)
       return exitCode.done
     }
     const previous = store.authorities.find(({ certificate }) => isSameCa(certificate, ca.certificate))?.certificate
@@ -57,10 +57,10 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
         previous.notAfter <= now
           ? 'The old certificate has expired, so restart all members together: etcd-deploy stop, then etcd-deploy up'
           : 'All certificates stay valid. To install it on the hosts, one member at a time: etcd-deploy up'
-      tell(`${cluster.pki.dir}: renewed the CA "${subject}" until ${until}. ${install}`)
+      printNote(`${cluster.pki.dir}: renewed the CA "${subject}" until ${until}. ${install}`)
       return exitCode.done
     }
-    tell(
+    printNote(
       generation === store.generation
         ? `the cluster already uses the CA "${subject}"`
         : `${cluster.pki.dir}: imported the CA "${subject}"; to switch to it: etcd-deploy rotate-certs --ca --to imported`,

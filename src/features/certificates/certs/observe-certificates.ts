@@ -18,11 +18,11 @@ export interface ObservedCertificates {
 /** Reads the certificates on the hosts' disks, and those that the members serve in TLS handshakes. */
 export async function observeCertificates(context: ObserveContext, store: PkiStore): Promise<ObservedCertificates> {
   const { cluster } = context
-  const [seen, wires] = await Promise.all([
+  const [observed, wires] = await Promise.all([
     observeHosts(context),
     cluster.tls.mode === 'off' ? new Map() : observeWires(context, store.leaf(adminName, 'client'), 'metrics'),
   ])
-  return observedCertificates(cluster, seen, wires)
+  return observedCertificates(cluster, observed, wires)
 }
 
 export function observedCertificates(

@@ -28,11 +28,11 @@ export interface RevokeOptions extends CommonOptions {
 export async function certsRevoke(target: string, options: RevokeOptions): Promise<ExitCode> {
   let onHosts: (() => Promise<ExitCode>) | undefined
   const code = await withLocalSession(options, async (local) => {
-    const { cluster, ask, tell, colors } = local
+    const { cluster, ask, printNote, colors } = local
     const store = needStore(local)
     const plan = planRevocation(store, cluster, target)
-    for (const serial of plan.already) tell(`already revoked: ${serial}`)
-    for (const warning of plan.warnings) tell(`${colors.yellow('!')} ${warning}`)
+    for (const serial of plan.already) printNote(`already revoked: ${serial}`)
+    for (const warning of plan.warnings) printNote(`${colors.yellow('!')} ${warning}`)
     if (plan.warnings.length > 0 && !(await ask.confirm(`Revoke ${target}?`, '--yes'))) {
       throw refusedError({ message: 'nothing was revoked' })
     }
@@ -41,7 +41,7 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
       for (const serial of plan.serials) report(`revoked: ${serial}`)
     }
     if (store.formed === undefined) {
-      await inPki(tell)
+      await inPki(printNote)
       return exitCode.done
     }
     // A passphrase must be asked for before the live view begins.
@@ -53,7 +53,7 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
       withSession({ command: 'certs revoke' }, options, async (connected) => {
         const session = { ...connected, reveal: local.reveal }
         const change = await checkedChange(session)
-        await inPki(options.json === true ? tell : (message) => session.emit({ type: 'note', message }))
+        await inPki(options.json === true ? printNote : (message) => session.emit({ type: 'note', message }))
         return pushRevocationList(session, options, change, { store, revoked: clients.map((leaf) => store.load(leaf)) })
       })
     return exitCode.done
@@ -63,11 +63,11 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
 
 /** Makes the checks of the run before the revocation. If no host answers, `pki/` gets it all the same, for the next `up`. */
 async function checkedChange(session: Session): Promise<ClusterChange> {
-  const seen = await observeHosts(session)
-  const unfinished = await recordedOperation(session.state, seen)
+  const observed = await observeHosts(session)
+  const unfinished = await recordedOperation(session.state, observed)
   const beside = unfinished && (await certificatesBeside(unfinished))
   const change = { ...beside, may: 'change', withoutUnreachable: true } as const
-  if (reachedHosts(seen).length > 0) await refuseEarly(session, seen, { ...change, recorded: unfinished })
+  if (reachedHosts(observed).length > 0) await refuseEarly(session, observed, { ...change, recorded: unfinished })
   return change
 }
 
@@ -79,9 +79,9 @@ async function pushRevocationList(
   { store, revoked }: { store: PkiStore; revoked: readonly StoredLeaf[] },
 ): Promise<ExitCode> {
   const { default: playbook } = await import('../../../../playbooks/revoke.ts')
-  const { seen } = await runStages(session, playbook.stages, options, change)
+  const { observed } = await runStages(session, playbook.stages, options, change)
   if (session.cluster.tls.mode === 'mutual') for (const leaf of revoked) await prove(session, store, leaf)
-  const missing = [...seen.hosts.keys()].filter((name) => reached(seen, name) === undefined)
+  const missing = [...observed.hosts.keys()].filter((name) => reached(observed, name) === undefined)
   if (missing.length === 0) return exitCode.done
   throw new DeployError({
     message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,
@@ -144,11 +144,11 @@ async function proveRefused(
       }
     }),
   )
-  const seen = tried.filter((each) => each !== undefined)
+  const observed = tried.filter((each) => each !== undefined)
   return {
-    refused: seen.flatMap(({ host, refuses }) => (refuses === true ? host : [])),
-    admitted: seen.flatMap(({ host, refuses }) => (refuses === false ? host : [])),
-    notSeen: seen.flatMap(({ host, why }) => (why === undefined ? [] : [{ host, why }])),
+    refused: observed.flatMap(({ host, refuses }) => (refuses === true ? host : [])),
+    admitted: observed.flatMap(({ host, refuses }) => (refuses === false ? host : [])),
+    notSeen: observed.flatMap(({ host, why }) => (why === undefined ? [] : [{ host, why }])),
   }
 }
 

@@ -25,9 +25,9 @@ export function caStages(stages: readonly CaStage[]): Stage<DesiredState, Observ
     return {
       ...stage,
       steps,
-      begun: (want) => stageOf(want) >= index,
-      reached: (want, seen) =>
-        stageOf(want) > index || (stageOf(want) === index && nextWave(steps, want, seen).length === 0),
+      begun: (desired) => stageOf(desired) >= index,
+      reached: (desired, observed) =>
+        stageOf(desired) > index || (stageOf(desired) === index && nextWave(steps, desired, observed).length === 0),
     }
   })
 }

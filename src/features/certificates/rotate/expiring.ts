@@ -10,11 +10,11 @@ import { daysLeft } from '../../../pki/reissue.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 
 /** Whether a certificate of this renewal expires soon: in `pki/`, or on a host that has missed its last renewal. */
-export function isAnyExpiring(cluster: Cluster, store: PkiStore, seen: ObservedState, renewal: Renewal): boolean {
+export function isAnyExpiring(cluster: Cluster, store: PkiStore, observed: ObservedState, renewal: Renewal): boolean {
   const { kinds, nodes, withinDays = Infinity } = renewal
   const at = layoutOf(cluster)
   const paths = { server: at.serverCert, peer: at.peerCert, client: at.adminCert }
-  const hosts = reachedHosts(seen)
+  const hosts = reachedHosts(observed)
   const onHosts = hosts
     .filter(([name]) => nodes?.has(name) !== false)
     .flatMap(([, { files }]) => [...kinds].flatMap((kind) => firstIn(files.get(paths[kind])?.text)))
@@ -22,7 +22,7 @@ export function isAnyExpiring(cluster: Cluster, store: PkiStore, seen: ObservedS
     .filter((request) => kinds.has(request.kind) && nodes?.has(request.name) !== false)
     .filter((request) => !isClientRevoked(store, request))
     .flatMap(({ name, kind }) => store.leaf(name, kind)?.certificate ?? [])
-  const now = new Date(hostsClockMs(seen, Date.now(), cluster.tls.leafDays))
+  const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
   const isListDue = nodes === undefined && store.crlNextUpdate.getTime() - Date.now() < withinDays * 86_400_000
   return isListDue || [...onHosts, ...inPki].some((certificate) => daysLeft(certificate, now) < withinDays)
 }

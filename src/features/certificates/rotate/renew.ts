@@ -47,9 +47,12 @@ export async function renew(session: Session, options: RotateOptions): Promise<E
 
 /** The nightly job must not start a member that the user has stopped, nor wait for others that lack their quorum without it. */
 function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
-  const isAnyStopped = (seen: ObservedState): boolean =>
-    reachedHosts(seen).some(([, on]) => on.unit.active === 'inactive')
-  const unlessStopped: EtcdStep = { ...start, next: (want, seen) => (isAnyStopped(seen) ? [] : start.next(want, seen)) }
+  const isAnyStopped = (observed: ObservedState): boolean =>
+    reachedHosts(observed).some(([, on]) => on.unit.active === 'inactive')
+  const unlessStopped: EtcdStep = {
+    ...start,
+    next: (desired, observed) => (isAnyStopped(observed) ? [] : start.next(desired, observed)),
+  }
   return stages.map(({ name, steps }) =>
     stage(
       name,
@@ -62,15 +65,15 @@ function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
 async function renewBeside(whole: Session, options: RotateOptions, renewal: Renewal, refusal: unknown): Promise<void> {
   const [all, live, store] = await Promise.all([observeHosts(whole), liveRun(whole), whole.state.openPkiToSign()])
   const session = withoutNewNodes(whole, all)
-  const seen = hostsOf(session.cluster, all)
-  if (store === undefined || reachedHosts(seen).length === 0) throw refusal
-  const isDue = isAnyExpiring(session.cluster, store, seen, renewal)
+  const observed = hostsOf(session.cluster, all)
+  if (store === undefined || reachedHosts(observed).length === 0) throw refusal
+  const isDue = isAnyExpiring(session.cluster, store, observed, renewal)
   if (live !== undefined || refusal instanceof AnotherRun) {
     if (isDue) throw live ?? refusal
     return
   }
   // A client machine may have missed the last renewal.
-  if (!isDue) return finish(session, options, seen, nightlyLine(options))
+  if (!isDue) return finish(session, options, observed, nightlyLine(options))
   const unfinished = await recordedOperation(whole.state, all)
   const beside = unfinished && (await certificatesBeside(unfinished))
   if (beside === undefined) throw refusal
@@ -87,9 +90,9 @@ async function renewWith(
   const { cluster } = session
   const before = await session.state.openPkiToSign()
   const byHand = Object.keys(cluster.tls.clients).filter((name) => !isDelivered(session, name))
-  let seen: ObservedState
+  let observed: ObservedState
   try {
-    ;({ seen } = await runStages(session, stages, options, { ...change, may: 'change', withoutUnreachable: true }))
+    ;({ observed } = await runStages(session, stages, options, { ...change, may: 'change', withoutUnreachable: true }))
   } finally {
     // Also after a failure, as pki/ gets the new certificates before the hosts.
     await warnOfCopies(session, options, before, byHand)
@@ -100,13 +103,20 @@ async function renewWith(
     await proveCertificates(session, options, store, change)
     warnOfCa(session, options, store)
   }
-  if (store !== undefined && change.operation !== undefined) await renewHandedOut(session, store, seen)
-  await finish(session, options, seen, change.operation === undefined ? undefined : nightlyLine(options))
+  if (store !== undefined && change.operation !== undefined) await renewHandedOut(session, store, observed)
+  await finish(session, options, observed, change.operation === undefined ? undefined : nightlyLine(options))
 }
 
 /** Delivers the certificates of clients. Fails if hosts were unreachable, because they still have their old certificates. */
-async function finish(session: Session, options: RotateOptions, seen: ObservedState, again?: string): Promise<void> {
-  const absent = [...seen.hosts.keys()].filter((name) => !reached(seen, name) && session.on?.has(name) !== false)
+async function finish(
+  session: Session,
+  options: RotateOptions,
+  observed: ObservedState,
+  again?: string,
+): Promise<void> {
+  const absent = [...observed.hosts.keys()].filter(
+    (name) => !reached(observed, name) && session.on?.has(name) !== false,
+  )
   // The error about members that were not rotated is the more important one.
   if (renewsClients(options)) await afterRun(session, options, absent.length > 0 ? 'nothing' : 'all', again)
   if (absent.length === 0) return

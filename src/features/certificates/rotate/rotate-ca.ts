@@ -47,14 +47,14 @@ async function decide(
   session: Session,
   options: RotateOptions,
   store: PkiStore,
-  { seen, own }: Found,
+  { observed, own }: Found,
 ): Promise<Plan | undefined> {
   const { cluster, emit } = session
   const deliveries = new PauseDeliveries(cluster, options)
   const nothing = own === undefined ? nothingToDo(store, options) : undefined
   if (nothing !== undefined) {
     // Refuses an older copy of pki/, which may lack the result of the rotation.
-    await refuseMismatch(session, seen)
+    await refuseMismatch(session, observed)
     emit({ type: 'note', message: nothing })
     // A run may have been interrupted between the end of the rotation and its last delivery.
     await afterRun(session, options, 'all')
@@ -62,8 +62,8 @@ async function decide(
   }
   const aborting = options.abort === true || own?.args['direction'] === 'back'
   const from = beganAt(store, own)
-  const expired = store.ca(from).notAfter.getTime() <= hostsClockMs(seen, Date.now(), cluster.tls.leafDays)
-  const rotation = { from, to: nextCa(session, seen, options), ...(expired && { restartTogether: true as const }) }
+  const expired = store.ca(from).notAfter.getTime() <= hostsClockMs(observed, Date.now(), cluster.tls.leafDays)
+  const rotation = { from, to: nextCa(session, observed, options), ...(expired && { restartTogether: true as const }) }
   const handedOut = store.issued.some(
     ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
   )
@@ -76,16 +76,16 @@ async function decide(
     record: recordOf(own, from, aborting, options),
     check: async () => {
       // A new rotation checks the clocks before it creates anything. Later, and on the way back, only new certificates depend on them.
-      if (own === undefined && !aborting) refuseWrongClock(seen, cluster.tls.leafDays)
-      if (!aborting) refuseUnfit(session, store, seen, options)
+      if (own === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
+      if (!aborting) refuseUnfit(session, store, observed, options)
       await session.state.provePassphrase(store)
-      if (own === undefined && !expired && areAllHealthy(cluster, seen)) await checkAfterRun(session, options)
+      if (own === undefined && !expired && areAllHealthy(cluster, observed)) await checkAfterRun(session, options)
       return aborting ? checkWayBack(store, from, options, expired) : []
     },
     needs: { pki: true, clientFiles: true },
     ask: async () => {
       if (expired && own === undefined) await agreeToRestart(session)
-      if (!expired && restarts) await confirmRestarts(session, options, 'to trust other CAs', seen)
+      if (!expired && restarts) await confirmRestarts(session, options, 'to trust other CAs', observed)
     },
     snapshot: { of: session },
     run: async (_, about) => {
@@ -103,7 +103,7 @@ async function decide(
       }
       return runStages(session, playbook.stages, options, { ...rotating(rotation), atPause, ...about })
     },
-    report: async (_, { pausedAt, seen: now }, { intent }) => {
+    report: async (_, { pausedAt, observed: now }, { intent }) => {
       const after = await storeOf(session)
       await proveCertificates(session, options, after, { operation: rotationName }).catch((error: unknown) => {
         const { operation: unfinished } = intent
@@ -124,7 +124,7 @@ async function decide(
       }
       const abort = `etcd-deploy rotate-certs --ca --abort${namedInventory(options)}`
       const back = aborting || expired ? [] : [`to go back to the old CA instead: ${abort}`]
-      await exportForClients(session, after, pausedAt, { intent, next: finish(aborting, options), back, seen: now })
+      await exportForClients(session, after, pausedAt, { intent, next: finish(aborting, options), back, observed: now })
       deliveries.refuseIfHeld(rotationName, finish(aborting, options))
     },
   }
@@ -189,19 +189,19 @@ function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, e
 /** Asks before a restart, because members may still serve clients over connections from before the CA expired. */
 async function agreeToRestart(session: Session): Promise<void> {
   const { cluster, ask } = session
-  const seen = await observeHosts(session)
-  if (voters(cluster, seen).every(({ health }) => health === 'down')) return
+  const observed = await observeHosts(session)
+  if (voters(cluster, observed).every(({ health }) => health === 'down')) return
   const question = 'the CA has expired, so members accept no new connections: restart all members at once?'
   if (await ask.confirm(question, '--allow-downtime')) return
   throw refusedError({ message: 'nothing was changed' })
 }
 
 /** Refuses an imported CA that does not allow the members' names: they may have changed since, and older releases did not check it. */
-function refuseUnfit({ cluster }: Session, store: PkiStore, seen: ObservedState, { to }: RotateOptions): void {
+function refuseUnfit({ cluster }: Session, store: PkiStore, observed: ObservedState, { to }: RotateOptions): void {
   const target = store.next ?? (to === 'imported' ? store.importedTarget : undefined)
   if (target === undefined) return
   try {
-    refuseForbiddingCa(cluster, seen, store.ca(target))
+    refuseForbiddingCa(cluster, observed, store.ca(target))
   } catch (error) {
     if (store.next === undefined || !(error instanceof DeployError)) throw error
     const { code, message, next } = error
@@ -214,10 +214,10 @@ function refuseUnfit({ cluster }: Session, store: PkiStore, seen: ObservedState,
   }
 }
 
-function nextCa({ cluster }: Session, seen: ObservedState, { to }: RotateOptions): NextCa {
+function nextCa({ cluster }: Session, observed: ObservedState, { to }: RotateOptions): NextCa {
   if (to === 'imported') return { from: 'imported' }
   const { key, subject, caYears: years } = cluster.tls
-  const { notBefore } = issueTimes(seen, Date.now(), cluster.tls.leafDays)
+  const { notBefore } = issueTimes(observed, Date.now(), cluster.tls.leafDays)
   return { from: 'new', key, subject, years, notBefore }
 }
 

@@ -42,11 +42,15 @@ async function undo(session: Session): Promise<void> {
   if (mode !== 'off') await editInventoryFile(session, [{ path: ['tls', 'mode'], from: mode, to: 'off' }])
 }
 
-async function decide(whole: Session, options: TlsEnableOptions, { seen: all, own }: Found): Promise<Plan | undefined> {
+async function decide(
+  whole: Session,
+  options: TlsEnableOptions,
+  { observed: all, own }: Found,
+): Promise<Plan | undefined> {
   const session = withoutNewNodes(whole, all)
-  const seen = hostsOf(session.cluster, all)
+  const observed = hostsOf(session.cluster, all)
   const { emit, cluster: before } = session
-  if (own === undefined && memberList(seen)?.every(({ peerUrls }) => peerUrls.every(isHttps)) === true) {
+  if (own === undefined && memberList(observed)?.every(({ peerUrls }) => peerUrls.every(isHttps)) === true) {
     emit({ type: 'note', message: 'members already connect to each other with TLS, and no tls enable is unfinished' })
     return undefined
   }
@@ -59,13 +63,13 @@ async function decide(whole: Session, options: TlsEnableOptions, { seen: all, ow
     record: own ?? beginOperation({ name: operationName, args: { mode }, finish }),
     check: async () => {
       if (own === undefined) await session.state.provePassphrase(await session.state.openPkiToSign())
-      await refuseEarly({ ...session, cluster }, seen, { recorded: own, operation: operationName, ...enablingTls })
+      await refuseEarly({ ...session, cluster }, observed, { recorded: own, operation: operationName, ...enablingTls })
       if (own === undefined) await checkAfterRun({ ...session, cluster }, options)
       return []
     },
     needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, secrets: own === undefined },
     ask: async () => {
-      if (own === undefined) await confirmRestarts(session, options, 'to use TLS', seen)
+      if (own === undefined) await confirmRestarts(session, options, 'to use TLS', observed)
     },
     snapshot: { of: session },
     editInventory: async (keep) => {

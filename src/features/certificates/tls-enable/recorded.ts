@@ -19,10 +19,10 @@ export const recordedTlsEnable = {
   progress: tlsOf,
 } satisfies RecordedOperation
 
-function tlsOf(cluster: Cluster, operation: OperationRecord, seen: ObservedState): Progress {
+function tlsOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
   return progressOnHosts(
     cluster,
-    seen,
+    observed,
     (on) => usesTls(cluster, on),
     (names) => ({
       why: `${names} already uses TLS, and there is no way back to http`,

@@ -25,8 +25,8 @@ function isTlsTarget(target: string | undefined): target is TlsTarget {
 
 function withTlsStage(cluster: Cluster, target: TlsTarget): Cluster {
   const { plain: _, ...tls } = cluster.tls
-  const wanted = plain[target]
-  return { ...cluster, tls: wanted === undefined ? tls : { ...tls, plain: wanted } }
+  const desired = plain[target]
+  return { ...cluster, tls: desired === undefined ? tls : { ...tls, plain: desired } }
 }
 
 export interface TlsStage {
@@ -40,8 +40,8 @@ export interface TlsStage {
 export function tlsStages(stages: readonly TlsStage[]): Stage<DesiredState, ObservedState, TlsTarget>[] {
   return stages.map((stage) => ({
     ...stage,
-    reached: (_, seen) => reachedHosts(seen).every(([, on]) => reaches[stage.target](listens(on))),
-    begun: (_, seen) => reachedHosts(seen).some(([, on]) => reaches[stage.target](listens(on))),
+    reached: (_, observed) => reachedHosts(observed).every(([, on]) => reaches[stage.target](listens(on))),
+    begun: (_, observed) => reachedHosts(observed).some(([, on]) => reaches[stage.target](listens(on))),
   }))
 }
 

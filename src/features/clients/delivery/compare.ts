@@ -37,17 +37,17 @@ export function compareDeliveries(
   reissued: readonly string[] = [],
 ): DeliveryPlan {
   const plan: DeliveryPlan = { changes: [], unread: [], refused: [], unrecorded: [] }
-  for (const { delivery, seen } of readings) {
-    if (seen instanceof DeployError) {
-      plan.unread.push(notRead(delivery, seen))
+  for (const { delivery, observed } of readings) {
+    if (observed instanceof DeployError) {
+      plan.unread.push(notRead(delivery, observed))
       continue
     }
-    const foreign = foreignFile(delivery, seen, store)
+    const foreign = foreignFile(delivery, observed, store)
     const files = reissued.includes(delivery.client) ? [] : desiredFiles(delivery, store)
-    const why = files.length === 0 ? 'the certificate will be issued first' : difference(delivery, seen, files)
+    const why = files.length === 0 ? 'the certificate will be issued first' : difference(delivery, observed, files)
     if (foreign !== undefined) plan.refused.push(foreign)
     else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
-    else if (delivery.reloadWith !== undefined && seen.reloadedWith === undefined) {
+    else if (delivery.reloadWith !== undefined && observed.reloadedWith === undefined) {
       const args = [
         delivery.directory,
         delivery.client,
@@ -115,28 +115,28 @@ function desiredFiles({ client, directory, owner }: Delivery, store: PkiStore | 
 
 function difference(
   { reloadWith }: Delivery,
-  seen: ObservedDelivery,
+  observed: ObservedDelivery,
   files: readonly DesiredDeliveryFile[],
 ): string | undefined {
   const reasons = files.flatMap((file) => {
-    const reason = fileDifference(seen.files.get(file.name), file)
+    const reason = fileDifference(observed.files.get(file.name), file)
     return reason === undefined ? [] : [`${file.path} ${reason}`]
   })
   if (reasons.length > 0) return reasons.join(', ')
   if (reloadWith === undefined) return undefined
-  if (seen.reloaded !== checksumOf(files)) return 'reloadWith has not succeeded since the files changed'
-  const isTried = seen.reloadedWith === undefined || seen.reloadedWith === commandSum(reloadWith)
+  if (observed.reloaded !== checksumOf(files)) return 'reloadWith has not succeeded since the files changed'
+  const isTried = observed.reloadedWith === undefined || observed.reloadedWith === commandSum(reloadWith)
   return isTried ? undefined : 'reloadWith has changed, and has not run yet'
 }
 
 function fileDifference(
-  seen: DeliveredFile | undefined,
+  observed: DeliveredFile | undefined,
   { content, mode, owner }: DesiredDeliveryFile,
 ): string | undefined {
-  if (seen === undefined) return 'missing'
-  if (seen.sha256 !== content.sha256) return 'differs'
-  if (seen.mode !== mode) return `mode 0${seen.mode.toString(8)} instead of 0${mode.toString(8)}`
-  return seen.owner === owner || seen.uid === owner ? undefined : `owner ${seen.owner} instead of ${owner}`
+  if (observed === undefined) return 'missing'
+  if (observed.sha256 !== content.sha256) return 'differs'
+  if (observed.mode !== mode) return `mode 0${observed.mode.toString(8)} instead of 0${mode.toString(8)}`
+  return observed.owner === owner || observed.uid === owner ? undefined : `owner ${observed.owner} instead of ${owner}`
 }
 
 function checksumOf(files: readonly FilePut[]): string {
@@ -148,11 +148,15 @@ function commandSum(words: readonly string[]): string {
 }
 
 /** With `/etc/kubernetes/pki` as its directory, a delivery would replace the CA of Kubernetes itself. */
-function foreignFile(delivery: Delivery, seen: ObservedDelivery, store: PkiStore | undefined): DeployError | undefined {
+function foreignFile(
+  delivery: Delivery,
+  observed: ObservedDelivery,
+  store: PkiStore | undefined,
+): DeployError | undefined {
   const { client, machine, directory } = delivery
   const isOurs = (found: Certificate): boolean =>
     (store?.authorities ?? []).some(({ certificate: ca }) => isSameCa(found, ca) || signedBy(found, ca))
-  for (const [name, { certificates }] of seen.files) {
+  for (const [name, { certificates }] of observed.files) {
     const foreign = certificates.find((each) => !isOurs(each))
     if (foreign === undefined) continue
     return refusedError({
@@ -196,7 +200,7 @@ function changeOf(delivery: Delivery, files: readonly FilePut[], why: string): D
     script: { text: install, args, files },
     // The script waits for its lock, and then for the reload.
     timeoutMs: 2 * seconds * 1000,
-    predict: (seen) => seen,
+    predict: (observed) => observed,
     explain: (failure) => explain(delivery, failure),
   }
 }

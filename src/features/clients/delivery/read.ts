@@ -28,7 +28,7 @@ export interface DeliveredFile {
 
 export interface DeliveryReading {
   delivery: Delivery
-  seen: ObservedDelivery | DeployError
+  observed: ObservedDelivery | DeployError
 }
 
 type Connections = ReadonlyMap<string, Connection>
@@ -58,7 +58,7 @@ export async function withMachines<T>(
     const hosts = await observe(observer, [...machines.keys()])
     const readings = deliveries.map((delivery) => ({
       delivery,
-      seen: observedIn(hosts.get(delivery.machine.name), delivery),
+      observed: observedIn(hosts.get(delivery.machine.name), delivery),
     }))
     return await work(readings, connections)
   } finally {
@@ -71,7 +71,7 @@ const probe = shellFile(import.meta.url, './read-delivered.sh')
 function observedIn(
   reading: HostReading | undefined,
   { client, machine, directory }: Delivery,
-): DeliveryReading['seen'] {
+): DeliveryReading['observed'] {
   const host = machine.name
   if (reading?.kind === 'unreachable') {
     const { error } = reading

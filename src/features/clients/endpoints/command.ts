@@ -46,13 +46,13 @@ export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
     else if (options.for === undefined) process.stdout.write(`${urls.join(',')}\n`)
     else process.stdout.write(settingsFor(session, options.for, access, options))
     if (options.for === 'kubeadm' && !atLeast(cluster.version, leastForKubeadm))
-      session.tell(
+      session.printNote(
         `kubeadm 1.34 and later needs etcd ${leastForKubeadm} or later, and this cluster has ${cluster.version}: see etcd-deploy upgrade --help`,
       )
     warnOfMissing(session)
     const isDelivered = cluster.deliveries?.some((each) => each.client === client && each.directory === dir) === true
     if (client !== undefined && dir !== undefined && !isDelivered)
-      session.tell(
+      session.printNote(
         `copy the files of the client certificate to ${dir} on each machine of the client; write them with: etcd-deploy certs export ${client} --format pem --out DIR${namedInventory(options)}`,
       )
     return Promise.resolve(exitCode.done)
@@ -66,31 +66,31 @@ function refuseUnfitOptions({ for: program, listen, domain, dir = '' }: Endpoint
 }
 
 function settingsFor(session: LocalSession, program: Program, access: ClientAccess, options: EndpointsOptions): string {
-  const { cluster, store, tell } = session
+  const { cluster, store, printNote } = session
   const names = commonServerNames(cluster, store)
   if (program === 'dns') return dnsRecords(cluster, store, options.domain)
   if (program === 'haproxy') {
     const listen = listenPlace(options.listen)
-    for (const warning of listenWarnings(cluster, names, listen)) tell(warning)
+    for (const warning of listenWarnings(cluster, names, listen)) printNote(warning)
     return haproxyConfig(cluster, listen, access)
   }
   const sni = sniOf(names)
   if (program === 'apisix' && access.caFile !== undefined && sni === undefined)
-    tell(
+    printNote(
       'APISIX needs a DNS name that the certificates of all members contain: add one to tls.sans, then run: etcd-deploy up',
     )
   if (program === 'milvus')
-    tell('the variable ETCD_ENDPOINTS overrides etcd.endpoints: remove it from the environment of Milvus')
+    printNote('the variable ETCD_ENDPOINTS overrides etcd.endpoints: remove it from the environment of Milvus')
   return clientSettings(program, access, cluster.version, sni)
 }
 
 /** Warns of members that `pki/` records but an old inventory lacks, because the output lacks their URLs. */
-function warnOfMissing({ cluster, store, tell }: LocalSession): void {
+function warnOfMissing({ cluster, store, printNote }: LocalSession): void {
   const missing = (store?.formed?.members ?? []).filter(
     (member) => !cluster.nodes.some(({ name, peer }) => name === member.name || peer.address === member.peer.address),
   )
   for (const member of missing)
-    tell(
+    printNote(
       `the URL of ${member.name} is missing, because this member is not in the inventory; add it to nodes: ${nodeEntry(member.name, member)}`,
     )
 }
@@ -132,20 +132,20 @@ interface ClientFiles {
 }
 
 /** Returns the paths of the files that `certs export` writes into `folder`, which may be on another machine. */
-export function filesIn({ tls }: Cluster, store: PkiStore, folder: string, wanted: string | undefined): ClientFiles {
+export function filesIn({ tls }: Cluster, store: PkiStore, folder: string, requested: string | undefined): ClientFiles {
   const dir = resolve(folder)
   const caFile = join(dir, 'ca.crt')
   if (tls.mode === 'server') return { files: { caFile } }
-  if (wanted !== undefined) refuseReserved(wanted)
-  const client = usableClient(store, wanted) ?? onlyClient(store)
+  if (requested !== undefined) refuseReserved(requested)
+  const client = usableClient(store, requested) ?? onlyClient(store)
   return { client, files: { caFile, certFile: join(dir, `${client}.crt`), keyFile: join(dir, `${client}.key`) } }
 }
 
 /** Returns the paths of the files in `pki/`, by default those of the admin. */
-function filesInPki({ tls }: Cluster, store: PkiStore, wanted: string | undefined): ClientFiles {
+function filesInPki({ tls }: Cluster, store: PkiStore, requested: string | undefined): ClientFiles {
   const caFile = trustedCa(store)
   if (tls.mode === 'server') return { files: { caFile } }
-  const client = usableClient(store, wanted) ?? adminName
+  const client = usableClient(store, requested) ?? adminName
   const leaf = newestOf(store, client)
   if (leaf === undefined)
     throw new DeployError({

@@ -27,11 +27,11 @@ export async function deliveriesStatus(context: MachineContext): Promise<Deliver
 /** A machine that hangs must not delay the status of the cluster for long. */
 const longestMs = 8000
 
-function certificateOf({ delivery, seen }: DeliveryReading, now: Date): Omit<DeliveryStatus, 'differs'> {
+function certificateOf({ delivery, observed }: DeliveryReading, now: Date): Omit<DeliveryStatus, 'differs'> {
   const { client, machine, directory } = delivery
   const none = { client, host: machine.name, directory, notSeen: null, notAfter: null, daysLeft: null, due: false }
-  if (seen instanceof DeployError) return { ...none, notSeen: seen.message }
-  const found = seen.files.get(`${client}.crt`)?.certificates[0]
+  if (observed instanceof DeployError) return { ...none, notSeen: observed.message }
+  const found = observed.files.get(`${client}.crt`)?.certificates[0]
   if (found === undefined) return none
   return { ...none, notAfter: found.notAfter.toISOString(), daysLeft: daysLeft(found, now), due: isDue(found, now) }
 }

@@ -64,11 +64,11 @@ export function down(options: DownOptions): Promise<ExitCode> {
     const { default: playbook } = await import('../../../../playbooks/down.ts')
     const context = contextOf({ ...session, on: undefined }, { allowDowntime: true })
     const provider = downProvider(cluster, { without, clusterId, keepsBinaries })
-    const { seen } = await converge(playbook({ purge }).stages, provider, context)
-    for (const { hosts, folders } of setAsideAt(cluster, seen))
+    const { observed } = await converge(playbook({ purge }).stages, provider, context)
+    for (const { hosts, folders } of setAsideAt(cluster, observed))
       emit({ type: 'note', message: `${hosts.join(', ')}: the data is kept in ${folders.join(' and ')}` })
     if (recorded !== undefined) await session.state.record.remove()
-    await closeCluster(session, seen, before)
+    await closeCluster(session, observed, before)
     return exitCode.done
   })
 }
@@ -85,10 +85,10 @@ function refuseReachable({ cluster, connections }: Session, without: ReadonlySet
 }
 
 /** With a wrong address, `down` would remove a member of another node, and the node's own member would keep running. */
-function checkAddresses(cluster: Cluster, seen: ObservedState, without: ReadonlySet<string>): Problem[] {
-  const vacant = vacantHosts(cluster, seen).filter(({ member }) => !without.has(member.id))
+function checkAddresses(cluster: Cluster, observed: ObservedState, without: ReadonlySet<string>): Problem[] {
+  const vacant = vacantHosts(cluster, observed).filter(({ member }) => !without.has(member.id))
   return [
-    ...wrongHostProblems(cluster, seen),
+    ...wrongHostProblems(cluster, observed),
     ...vacant.map((host) =>
       vacantHostProblem(cluster, host, `or, if its host is lost: etcd-deploy down --without ${host.member.id}`),
     ),
@@ -98,19 +98,19 @@ function checkAddresses(cluster: Cluster, seen: ObservedState, without: Readonly
 /** Asks or refuses if etcd has members that are not in the inventory, because they would keep running. */
 async function confirmUnlisted(
   { cluster, ask }: Session,
-  seen: ObservedState,
+  observed: ObservedState,
   without: ReadonlySet<string>,
 ): Promise<void> {
   // A dead member can have the same name as a node. Then `--without` needs its ID.
-  const labelOf = (member: UnlistedMember): string => nameOf(cluster, seen, member)
-  const ignored = unlistedMembers(cluster, seen).filter(
+  const labelOf = (member: UnlistedMember): string => nameOf(cluster, observed, member)
+  const ignored = unlistedMembers(cluster, observed).filter(
     (member) => !without.has(member.id) && !without.has(labelOf(member)),
   )
   if (ignored.length === 0) return
-  const total = memberList(seen)?.length ?? 0
+  const total = memberList(observed)?.length ?? 0
   const names = ignored.map(memberText).join(', ')
   const [verb, pronoun] = ignored.length === 1 ? ['is', 'it'] : ['are', 'them']
-  const fate = `${names} ${fateAlone(seen, ignored)}`
+  const fate = `${names} ${fateAlone(observed, ignored)}`
   const flag = `--without ${ignored.map(labelOf).join(',')}`
   await confirmedOr(
     ask,
@@ -121,7 +121,7 @@ async function confirmUnlisted(
       tried: "compare etcd's member list with the inventory",
       answered: `${fate}, and its host cannot join another cluster before down has cleaned it up`,
       next: [
-        ...ignored.flatMap((member) => unlistedAdvice(cluster, seen, member)),
+        ...ignored.flatMap((member) => unlistedAdvice(cluster, observed, member)),
         `or ignore ${pronoun}: etcd-deploy down ${flag}`,
       ],
     }),
@@ -132,7 +132,7 @@ async function confirmed(
   { cluster, ask }: Session,
   purge: boolean,
   recorded: OperationRecord | undefined,
-  seen: ObservedState,
+  observed: ObservedState,
 ): Promise<void> {
   const names = cluster.nodes.map(({ name }) => name).join(', ')
   const folders = dataFolders(
@@ -143,7 +143,7 @@ async function confirmed(
     ? `It DELETES all data in ${folders.all.join(' and ')}, including older data that was renamed.`
     : `Its data is renamed and kept in ${folders.data.join(' and ')}.`
   const also = recorded === undefined ? '' : ` This also cancels the unfinished operation ${recorded.name}.`
-  const v2 = v2Sentence(v2KeysOf(seen))
+  const v2 = v2Sentence(v2KeysOf(observed))
   const question = `down stops the cluster ${cluster.name} and removes it from ${names}. ${fate}${also}${v2 === undefined ? '' : ` Also, ${v2}.`}`
   if (await ask.typed(question, cluster.name, '--yes')) return
   throw notConfirmed()
@@ -153,7 +153,11 @@ async function confirmed(
  * Records in `pki/` that the cluster was removed, so that a new one can be created, and which of its members may still run. `before` is the
  * state before `down`, when etcd could still list its members. It excludes members that were removed earlier.
  */
-export async function closeCluster(session: Session, seen: ObservedState, before: ObservedState = seen): Promise<void> {
+export async function closeCluster(
+  session: Session,
+  observed: ObservedState,
+  before: ObservedState = observed,
+): Promise<void> {
   const { cluster } = session
   const store = await session.state.openPki()
   if (store === undefined) return
@@ -162,7 +166,7 @@ export async function closeCluster(session: Session, seen: ObservedState, before
   const recorded =
     store.formed === undefined || !endsPresent ? [] : (store.formed.members ?? membersByCertificate(cluster, store))
   const members = recorded.filter((member) => mayStillBeMember(cluster, member, before))
-  const unseen = [...members, ...store.ended].filter((member) => !isObservedStopped(cluster, seen, member))
+  const unseen = [...members, ...store.ended].filter((member) => !isObservedStopped(cluster, observed, member))
   const states = await observeEnded(session, unseen)
   const running = unseen.filter((member) => states.get(member) !== 'stopped')
   const isRunning = (member: (typeof running)[number]): boolean => running.some((each) => isSamePlace(each, member))

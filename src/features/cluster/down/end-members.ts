@@ -7,7 +7,7 @@ import { downProvider } from './provider.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 
 interface Ending {
-  moreProblems?: ((seen: ObservedState) => Problem[]) | undefined
+  moreProblems?: ((observed: ObservedState) => Problem[]) | undefined
   /** A restore ends the members, and still needs their binaries and the secrets of features. */
   isRestoring?: boolean
 }
@@ -31,8 +31,8 @@ export async function endMembers(
     ...checkClusterId(now, clusterId),
     ...moreProblems(now),
   ]
-  const { seen } = await converge(stages, { ...provider, check, certainToChange: true }, contextOf(session))
-  for (const { hosts, folders } of setAsideAt(session.cluster, seen))
+  const { observed } = await converge(stages, { ...provider, check, certainToChange: true }, contextOf(session))
+  for (const { hosts, folders } of setAsideAt(session.cluster, observed))
     session.emit({ type: 'note', message: `${hosts.join(', ')}: the old data is kept in ${folders.join(' and ')}` })
 }
 

@@ -6,8 +6,8 @@ import type { Session } from '../../../session/session.ts'
 import { hasOwnBinaries } from './steps.ts'
 
 /** Gets the binaries that `down` would delete to the controller, as a restore needs them. Returns true if they must stay on the hosts instead. */
-export async function lacksBinaries({ cluster, emit, signal }: Session, seen: ObservedState): Promise<boolean> {
-  const hosts = reachedHosts(seen).filter(([, on]) => hasOwnBinaries(cluster, on))
+export async function lacksBinaries({ cluster, emit, signal }: Session, observed: ObservedState): Promise<boolean> {
+  const hosts = reachedHosts(observed).filter(([, on]) => hasOwnBinaries(cluster, on))
   const architectures = new Set(hosts.flatMap(([, on]) => on.architecture ?? []))
   const { etcd, etcdctl, etcdutl, binarySums } = layoutOf(cluster)
   const own = [etcd, etcdctl, etcdutl, binarySums]

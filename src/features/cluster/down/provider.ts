@@ -28,7 +28,7 @@ export function downProvider(
   return {
     ...hostsProvider(cluster, undefined),
     probes: (host) => cluster.nodes.filter(({ name }) => name === host).map((node) => hostProbe(cluster, node)),
-    check(seen) {
+    check(observed) {
       const unreachable = cluster.nodes.flatMap((node) => {
         const isLost = without.has(node.name)
         const also = [
@@ -37,11 +37,11 @@ export function downProvider(
             : ifLost(node.name)),
           `if this host ever starts again, its member accepts writes; to stop it, run there as root: systemctl disable --now ${cluster.service.name}`,
         ]
-        const isAway = isLost || mayBeLost(cluster, node.name, seen)
-        const problems = unreachableProblems(node, seen, { forming: false, also: isAway ? also : [] })
+        const isAway = isLost || mayBeLost(cluster, node.name, observed)
+        const problems = unreachableProblems(node, observed, { forming: false, also: isAway ? also : [] })
         return isLost ? problems.map((problem) => ({ ...problem, warning: true as const })) : problems
       })
-      const foreign = reachedHosts(seen).flatMap(([host, on]) => checkHostIsOurs(cluster, host, on, clusterId))
+      const foreign = reachedHosts(observed).flatMap(([host, on]) => checkHostIsOurs(cluster, host, on, clusterId))
       return [...unreachable, ...foreign]
     },
     guard: () => undefined,

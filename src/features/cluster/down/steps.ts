@@ -14,8 +14,8 @@ import { shellFile } from '../../../base/shell-file.ts'
 export const disableMember: EtcdStep = {
   name: 'stop',
   reservedFor: 'down',
-  next: ({ cluster }, seen) =>
-    changeEach(seen, (on) => {
+  next: ({ cluster }, observed) =>
+    changeEach(observed, (on) => {
       if (!on.files.has(layoutOf(cluster).unit) && on.process === undefined) return undefined
       if (on.process === undefined && !on.unit.enabled && on.unit.active !== 'activating') return undefined
       return {
@@ -39,8 +39,8 @@ export function archiveData({ purge }: { purge: boolean }): EtcdStep {
   return {
     name: 'data',
     reservedFor: 'down',
-    next: ({ cluster }, seen) =>
-      changeEach(seen, (on, host) => {
+    next: ({ cluster }, observed) =>
+      changeEach(observed, (on, host) => {
         const own = clusterOn(cluster, host)
         const { data, wal = '' } = own.paths
         const hasArchive = [...on.dataEntries, ...on.walEntries].some((entry) => entry.startsWith('member.'))
@@ -60,8 +60,8 @@ export function archiveData({ purge }: { purge: boolean }): EtcdStep {
 export const removeFiles: EtcdStep = {
   name: 'files',
   reservedFor: 'down',
-  next: ({ cluster, keepsBinaries = false }, seen) =>
-    changeEach(seen, (on) => {
+  next: ({ cluster, keepsBinaries = false }, observed) =>
+    changeEach(observed, (on) => {
       const areOwn = areOwnBinaries(cluster, on)
       const left = ours(cluster, on, hasOwnBinaries(cluster, on) && !keepsBinaries)
       if (left.length === 0) return undefined

@@ -36,8 +36,10 @@ export async function tryHosts(
   }
   const connections = await connectToAll(cluster, undefined, { command: 'init', options, emit, ask, reveal, signal })
   try {
-    const seen = await observeHosts({ cluster, connections, signal, emit })
-    const tried = cluster.nodes.map((node) => testResult(node, connections.get(node.name), seen.hosts.get(node.name)))
+    const observed = await observeHosts({ cluster, connections, signal, emit })
+    const tried = cluster.nodes.map((node) =>
+      testResult(node, connections.get(node.name), observed.hosts.get(node.name)),
+    )
     return {
       ready: tried.flatMap((each) => ('where' in each ? each : [])),
       problems: tried.flatMap((each) => ('where' in each ? [] : each.problems)),
@@ -50,13 +52,13 @@ export async function tryHosts(
 function testResult(
   node: Node,
   connection: Connection | undefined,
-  seen: ObservedHost | undefined,
+  observed: ObservedHost | undefined,
 ): TriedHost | { problems: DeployError[] } {
   if (connection?.kind !== 'connected') return { problems: [asDeployError(node, connection?.error)] }
-  if (seen?.kind !== 'reached') return { problems: [asDeployError(node, seen?.error)] }
-  const problems = systemProblems(node, seen).map(({ error }) => error)
+  if (observed?.kind !== 'reached') return { problems: [asDeployError(node, observed?.error)] }
+  const problems = systemProblems(node, observed).map(({ error }) => error)
   if (problems.length > 0) return { problems }
-  const { architecture = '', systemd } = seen
+  const { architecture = '', systemd } = observed
   return { host: node.name, where: connection.host.target, architecture, systemd }
 }
 

@@ -29,8 +29,8 @@ export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<
     return withSession({ command: `run ${playbook.name}` }, options, async (session) => {
       const { provider, toBeMade } = await providerOf(session, playbook)
       if (options.dryRun === true) {
-        const { seen, waves } = await planWaves(session, provider, playbook.stages)
-        await answerPlan(session, options, { inPki: await toBeMade(seen), waves })
+        const { observed, waves } = await planWaves(session, provider, playbook.stages)
+        await answerPlan(session, options, { inPki: await toBeMade(observed), waves })
         return exitCode.done
       }
       askBeforeDowntime(provider, playbook.stages, session, options)
@@ -44,7 +44,7 @@ export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<
 async function providerOf(
   session: Session,
   playbook: Playbook,
-): Promise<{ provider: EtcdProvider | HostsProvider; toBeMade(seen: ObservedState): Promise<readonly string[]> }> {
+): Promise<{ provider: EtcdProvider | HostsProvider; toBeMade(observed: ObservedState): Promise<readonly string[]> }> {
   const { cluster } = session
   if (playbook.about === 'hosts') {
     const hosts = hostsProvider(cluster, await session.state.record.read())
@@ -52,7 +52,7 @@ async function providerOf(
   }
   const etcd = await openProvider(session)
   askBeforeOlderFiles(etcd, playbook.stages, session)
-  return { provider: withPlaybook(etcd, playbook, cluster), toBeMade: (seen) => etcd.toBeMade(seen) }
+  return { provider: withPlaybook(etcd, playbook, cluster), toBeMade: (observed) => etcd.toBeMade(observed) }
 }
 
 /** Loads a playbook of the user in the same way as an inventory, and reports all its problems before any connection. */
@@ -87,12 +87,17 @@ async function fileAt(path: string): Promise<string> {
   return file
 }
 
-/** Step fields of the first release, with their current names. */
-const currentNames: Partial<Record<string, string>> = { look: 'probe', alone: 'barrier', onlyIn: 'reservedFor' }
+type CurrentNames = Partial<Record<string, string>>
 
-/** Renames old step fields of an exported playbook. It does not change values of another shape, because `playbookProblems` reports them. */
+/** Fields of earlier releases, with their current names. */
+const stageFields: CurrentNames = { want: 'desired' }
+const stepFields: CurrentNames = { look: 'probe', alone: 'barrier', onlyIn: 'reservedFor' }
+
+/** Renames old fields of an exported playbook. It does not change values of another shape, because `playbookProblems` reports them. */
 export function withCurrentFields(exported: unknown): unknown {
-  return mapList(exported, 'stages', (stage) => mapList(stage, 'steps', renamed))
+  return mapList(exported, 'stages', (stage) =>
+    mapList(renamed(stage, stageFields), 'steps', (step) => renamed(step, stepFields)),
+  )
 }
 
 function mapList(owner: unknown, key: string, change: (one: unknown) => unknown): unknown {
@@ -102,7 +107,7 @@ function mapList(owner: unknown, key: string, change: (one: unknown) => unknown)
   return changed.every((one, index) => one === list[index]) ? owner : { ...owner, [key]: changed }
 }
 
-function renamed(step: unknown): unknown {
-  if (!isRecord(step) || !Object.keys(step).some((field) => field in currentNames)) return step
-  return Object.fromEntries(Object.entries(step).map(([field, value]) => [currentNames[field] ?? field, value]))
+function renamed(owner: unknown, currentNames: CurrentNames): unknown {
+  if (!isRecord(owner) || !Object.keys(owner).some((field) => field in currentNames)) return owner
+  return Object.fromEntries(Object.entries(owner).map(([field, value]) => [currentNames[field] ?? field, value]))
 }

@@ -18,13 +18,13 @@ export function playbookProblems(exported: unknown): string[] {
 }
 
 function stageProblems(at: string, stage: Record<string, unknown>): string[] {
-  const { name, steps, reached, want } = stage
+  const { name, steps, reached, desired } = stage
   return [
-    ...unknownKeys(at, stage, ['name', 'steps', 'reached', 'want'], reservedKeys),
+    ...unknownKeys(at, stage, ['name', 'steps', 'reached', 'desired'], reservedKeys),
     ...(isName(name) ? [] : [`${at}.name: must be a text that describes the state after this stage`]),
     ...listProblems(`${at}.steps`, steps, stepProblems),
     ...(typeof reached === 'function' ? [] : [`${at}.reached: must be a function; stage(name, steps) adds it`]),
-    ...(want === undefined || typeof want === 'function' ? [] : [`${at}.want: must be a function`]),
+    ...(desired === undefined || typeof desired === 'function' ? [] : [`${at}.desired: must be a function`]),
   ]
 }
 
@@ -47,7 +47,7 @@ function stepProblems(at: string, step: Record<string, unknown>): string[] {
     ...(isName(name) ? [] : [`${at}.name: must be a text`]),
     ...(probe === undefined ? [] : probeProblems(`${at}.probe`, probe)),
     ...(barrier === undefined || barrier === true ? [] : [`${at}.barrier: must be true or absent`]),
-    ...(typeof next === 'function' ? [] : [`${at}.next: must be a function (want, seen) => changes`]),
+    ...(typeof next === 'function' ? [] : [`${at}.next: must be a function (desired, observed) => changes`]),
   ]
 }
 

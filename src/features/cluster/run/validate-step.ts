@@ -7,10 +7,10 @@ export function checkedStage(stage: EtcdStage): EtcdStage {
   return {
     ...stage,
     steps,
-    reached: (want, seen) => {
+    reached: (desired, observed) => {
       // `reached` also calls the steps. Call them first, so that an error names the step and not the stage.
-      nextWave(steps, want, seen)
-      return withSource(`stage ${stage.name}: reached`, () => stage.reached(want, seen))
+      nextWave(steps, desired, observed)
+      return withSource(`stage ${stage.name}: reached`, () => stage.reached(desired, observed))
     },
   }
 }
@@ -18,11 +18,11 @@ export function checkedStage(stage: EtcdStage): EtcdStage {
 function checkedStep(step: EtcdStep): EtcdStep {
   return {
     ...step,
-    next: (want, seen) => {
-      const returned: unknown = withSource(`step ${step.name}: next`, () => step.next(want, seen))
+    next: (desired, observed) => {
+      const returned: unknown = withSource(`step ${step.name}: next`, () => step.next(desired, observed))
       if (!Array.isArray(returned))
         throw wrong(step, `next returns ${kindOf(returned)}, but must return a list of changes`)
-      const names = want.cluster.nodes.map(({ name }) => name)
+      const names = desired.cluster.nodes.map(({ name }) => name)
       for (const change of returned as unknown[]) {
         const problem = changeProblem(change, names)
         if (problem !== undefined) throw wrong(step, problem)

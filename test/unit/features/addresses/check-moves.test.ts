@@ -21,7 +21,7 @@ function on(address: string, parts: Partial<ReachedHost> = {}): Partial<ReachedH
   return { addresses: [{ address, device: 'eth0', prefix: 24 }], ...parts }
 }
 
-function seen(parts: Record<string, Partial<ReachedHost>> = {}): ObservedState {
+function observed(parts: Record<string, Partial<ReachedHost>> = {}): ObservedState {
   return { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name, parts[name])])) }
 }
 
@@ -35,7 +35,7 @@ const words = (errors: { message: string; exitCode: number }[]): string[] =>
 test('accepts an address that the host has, and a free port', () => {
   const moves = [move('node2', { address: '10.0.0.9', clientPort: 12379 })]
   const socket = { address: '10.0.0.9', port: 22 }
-  expect(checkMoves(of, moves, seen({ node2: on('10.0.0.9', { listening: [socket] }) }))).toEqual([])
+  expect(checkMoves(of, moves, observed({ node2: on('10.0.0.9', { listening: [socket] }) }))).toEqual([])
 })
 
 test.each<[string, Move[], Record<string, Partial<ReachedHost>>, RegExp]>([
@@ -77,7 +77,7 @@ test.each<[string, Move[], Record<string, Partial<ReachedHost>>, RegExp]>([
     /another program listens on port 12380/,
   ],
 ])('refuses %s', (_, moves, parts, expected) => {
-  const errors = words(errorsOf(checkMoves(of, moves, seen(parts))))
+  const errors = words(errorsOf(checkMoves(of, moves, observed(parts))))
   expect(errors[0]).toMatch(expected)
   for (const error of errors) expect(error).toMatch(/^3: /)
 })
@@ -85,7 +85,7 @@ test.each<[string, Move[], Record<string, Partial<ReachedHost>>, RegExp]>([
 test('accepts an address that the host lacks behind NAT, because etcd listens on another one', () => {
   const all = move('node2', { address: '10.0.0.9' })
   const to = { peer: { ...all.to.peer, listen: '0.0.0.0' }, client: { ...all.to.client, listen: '192.168.0.2' } }
-  expect(checkMoves(of, [{ ...all, to }], seen({ node2: on('192.168.0.2') }))).toEqual([])
+  expect(checkMoves(of, [{ ...all, to }], observed({ node2: on('192.168.0.2') }))).toEqual([])
 })
 
 const recovery = { tools: ['iptables'], chains: [], rules: [], dataKiB: 1 }
@@ -96,7 +96,7 @@ function renumbered(parts: Record<string, Partial<ReachedHost>> = {}): ObservedS
     const address = peer.address.replace('10.0.0.', '10.0.1.')
     return [name, on(address, { recovery, etcd: etcd(of, name, lost), ...parts[name] })] as const
   })
-  return seen(Object.fromEntries(all))
+  return observed(Object.fromEntries(all))
 }
 
 const all = of.nodes.map(({ name, peer }) => move(name, { address: peer.address.replace('10.0.0.', '10.0.1.') }))

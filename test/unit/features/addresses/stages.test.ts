@@ -12,7 +12,7 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../../../../
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import { rememberFormed } from '../../../../src/steps/formed-marker.ts'
 import { cluster, etcd, host, unit } from '../../observe/samples.ts'
-import { wanted } from '../../desired/samples.ts'
+import { desiredState } from '../../desired/samples.ts'
 
 const before = cluster()
 const formation = { kind: 'formed', token: 't', clusterId: 'cc' } as const
@@ -34,9 +34,9 @@ function moves(...names: string[]): Move[] {
 }
 
 /** Members that run with the old inventory, except for `parts`. */
-function seen(parts: Record<string, Partial<ReachedHost>> = {}): ObservedState {
+function observed(parts: Record<string, Partial<ReachedHost>> = {}): ObservedState {
   const bare: ObservedState = { hosts: new Map(before.nodes.map(({ name }) => [name, host(before, name)])) }
-  const was = wanted(before, bare, formation)
+  const was = desiredState(before, bare, formation)
   return {
     hosts: new Map(
       before.nodes.map(({ name }) => {
@@ -50,17 +50,17 @@ function seen(parts: Record<string, Partial<ReachedHost>> = {}): ObservedState {
 /** Runs the remaining stages like the engine, and returns the changes of each wave. */
 function walked(stages: typeof changeIp.stages, from: ObservedState, made: readonly Move[]): string[] {
   let now = from
-  const want = (target?: string): DesiredState => {
+  const desired = (target?: string): DesiredState => {
     const at = changingAddresses(made).clusterAt(before, target)
     return {
-      ...wanted(at, now, formation),
+      ...desiredState(at, now, formation),
       ...(target === 'find each other' ? { restartTogether: true as const } : {}),
     }
   }
-  return stages.slice(stageAt(stages, want(), now)).flatMap((stage) => {
-    const waves = allWaves(stage, want(stage.target), now)
+  return stages.slice(stageAt(stages, desired(), now)).flatMap((stage) => {
+    const waves = allWaves(stage, desired(stage.target), now)
     now = waves.flat().reduce((state, change) => change.predict(state), now)
-    expect(stage.waitUntilReached !== true || stage.reached(want(stage.target), now), stage.name).toBe(true)
+    expect(stage.waitUntilReached !== true || stage.reached(desired(stage.target), now), stage.name).toBe(true)
     return waves.map((wave) =>
       wave.map(({ host: on, what, script }) => `${on}: ${what}${named(script.text)}`).join(', '),
     )
@@ -77,7 +77,7 @@ function ofMembers(waves: string[]): string[] {
 }
 
 test('members move one at a time, the leader last, and etcd gets each new address before the restart', () => {
-  const restarts = ofMembers(walked(changeIp.stages, seen(), moves('node1', 'node2')))
+  const restarts = ofMembers(walked(changeIp.stages, observed(), moves('node1', 'node2')))
   expect(restarts).toEqual([
     'node2: restart the member (updates its peer URL)',
     'node1: restart the member (updates its peer URL)',
@@ -90,7 +90,7 @@ test('if a member has lost its address, another member reports the new one to et
     unit: unit({ active: 'activating', sub: 'auto-restart' }),
     etcd: undefined,
   }
-  const waves = walked(changeIp.stages, seen({ node2: gone }), moves('node2'))
+  const waves = walked(changeIp.stages, observed({ node2: gone }), moves('node2'))
   const updated = waves.findIndex((wave) => wave.includes('set the peer URL of node2 to http://10.0.1.2:2380'))
   const started = waves.findIndex((wave) => wave.includes('node2: start the member'))
   expect(updated).toBeGreaterThanOrEqual(0)
@@ -105,7 +105,7 @@ test('after an interruption before the restart, the member is restarted without 
     member.name === 'node2' ? { ...member, peerUrls: ['http://10.0.1.2:2380'] } : member,
   )
   const after = Object.fromEntries(before.nodes.map(({ name }) => [name, { etcd: etcd(before, name, { members }) }]))
-  expect(ofMembers(walked(changeIp.stages, seen(after), move === undefined ? [] : [move]))).toEqual([
+  expect(ofMembers(walked(changeIp.stages, observed(after), move === undefined ? [] : [move]))).toEqual([
     'node2: restart the member',
   ])
 })
@@ -126,11 +126,14 @@ const lost = {
 test('if all members have lost their addresses, they start together with redirects and a copy of their data', () => {
   const all = moves('node1', 'node2', 'node3')
   const { stages } = recoverAddresses({ copy: 'member.copy' })
-  const dead = seen({ node1: lost, node2: lost, node3: lost })
-  const want = { ...wanted(moving(before, all, 'find each other'), dead, formation), restartTogether: true as const }
+  const dead = observed({ node1: lost, node2: lost, node3: lost })
+  const desired = {
+    ...desiredState(moving(before, all, 'find each other'), dead, formation),
+    restartTogether: true as const,
+  }
   const found = stages.find(({ target }) => target === 'find each other')
   if (found === undefined) throw new Error('no such stage')
-  const waves = allWaves(found, want, dead).map((wave) => wave.map(({ host: on, what }) => `${on}: ${what}`))
+  const waves = allWaves(found, desired, dead).map((wave) => wave.map(({ host: on, what }) => `${on}: ${what}`))
   const flat = waves.flat()
   for (const name of ['node1', 'node2', 'node3']) {
     const at = (what: string): number => flat.findIndex((text) => text.startsWith(`${name}: ${what}`))
@@ -148,15 +151,15 @@ test('the redirects stay until etcd has the new address of every member', () => 
   const all = moves('node1', 'node2', 'node3')
   const { stages } = recoverAddresses({ copy: 'member.copy' })
   const at = moving(before, all)
-  const bare = seen()
-  const environment = (name: string) => wanted(at, bare, formation).members.get(name)?.environment ?? {}
+  const bare = observed()
+  const environment = (name: string) => desiredState(at, bare, formation).members.get(name)?.environment ?? {}
   const running = (knownAtNew: string[]) => {
     const members = etcd(before, 'node1').members?.map((member) =>
       knownAtNew.includes(member.name)
         ? { ...member, peerUrls: member.peerUrls.map((url) => url.replace('10.0.0.', '10.0.1.')) }
         : member,
     )
-    return seen(
+    return observed(
       Object.fromEntries(
         before.nodes.map(({ name }) => [
           name,
@@ -169,7 +172,7 @@ test('the redirects stay until etcd has the new address of every member', () => 
       ),
     )
   }
-  const stageFor = (now: ObservedState) => stages[stageAt(stages, wanted(at, now, formation), now)]?.target
+  const stageFor = (now: ObservedState) => stages[stageAt(stages, desiredState(at, now, formation), now)]?.target
   expect(stageFor(running(['node1', 'node2']))).toBe('known at the new address')
   expect(stageFor(running(['node1', 'node2', 'node3']))).toBe('no translation')
 })
@@ -177,7 +180,7 @@ test('the redirects stay until etcd has the new address of every member', () => 
 test('certificates contain both addresses until the last stage, and later the old one only if the host still has it', () => {
   const names = (of: Cluster, addresses: ReachedHost['addresses'] = []): string[] => {
     const secured = { ...of, tls: { ...of.tls, mode: 'mutual' as const } }
-    const hosts = new Map(reachedHosts(seen({ node2: { addresses } })))
+    const hosts = new Map(reachedHosts(observed({ node2: { addresses } })))
     return leafRequests(secured, hosts).find(({ name, kind }) => name === 'node2' && kind === 'peer')?.ipAddresses ?? []
   }
   const [first, last] = [moving(before, moves('node2')), moving(before, moves('node2'), 'nothing names the old')]
@@ -191,22 +194,22 @@ test('status shows the current stage', () => {
   const secured = { ...before, tls: { ...before.tls, mode: 'mutual' as const } }
   const at = moving(secured, moves('node2'))
   const stands = (now: ObservedState) =>
-    standingOf({ stages: changeIp.stages, running: {} }, wanted(at, now, formation), now).text
+    standingOf({ stages: changeIp.stages, running: {} }, desiredState(at, now, formation), now).text
   const first = changeIp.stages[0]!
-  const brought = allWaves(first, wanted(at, seen(), formation), seen())
+  const brought = allWaves(first, desiredState(at, observed(), formation), observed())
     .flat()
-    .reduce((state, change) => change.predict(state), seen())
-  expect(stands(seen())).toBe('in stage 1 of 3: certificates contain the old and the new addresses')
+    .reduce((state, change) => change.predict(state), observed())
+  expect(stands(observed())).toBe('in stage 1 of 3: certificates contain the old and the new addresses')
   expect(stands(brought)).toBe('in stage 2 of 3: members use their new addresses')
 })
 
 test('while a member moves, its old address in etcd is no problem, but any other one is', () => {
-  expect(membershipProblems(moving(before, moves('node2')), seen())).toEqual([])
+  expect(membershipProblems(moving(before, moves('node2')), observed())).toEqual([])
   const elsewhere = moves('node2').map((move) => ({
     ...move,
     from: { ...move.from, peer: { ...move.from.peer, port: 1 } },
   }))
-  expect(membershipProblems(moving(before, elsewhere), seen())).toHaveLength(1)
+  expect(membershipProblems(moving(before, elsewhere), observed())).toHaveLength(1)
 })
 
 test('a new host that only has the data of its member gets everything else, etcd before its start', () => {

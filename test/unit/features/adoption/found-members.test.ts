@@ -14,12 +14,17 @@ async function firstOfThree(flags: Record<string, string>): Promise<FoundMembers
   const member = await started(1, flags, files)
   const { cluster } = compared(member, ...[2, 3].map((index) => ({ ...found(index), etcd: undefined })))
   const session = { cluster, emit: () => {}, ask: { confirm: () => Promise.resolve(false) } } as unknown as Session
-  return { session, etcds: new Map(member.etcd && [['s1', member.etcd]]), seen: { hosts: new Map() }, store: undefined }
+  return {
+    session,
+    etcds: new Map(member.etcd && [['s1', member.etcd]]),
+    observed: { hosts: new Map() },
+    store: undefined,
+  }
 }
 
 test('one selected member of three is not treated as a cluster of one', async () => {
-  const { session, etcds, seen } = await firstOfThree({ ...usualFlags(1, 'https'), ...plainPeers })
-  expect(obstaclesOf(session.cluster, etcds, seen).map(({ message }) => message)).toEqual([
+  const { session, etcds, observed } = await firstOfThree({ ...usualFlags(1, 'https'), ...plainPeers })
+  expect(obstaclesOf(session.cluster, etcds, observed).map(({ message }) => message)).toEqual([
     'it uses TLS only for its clients',
   ])
 })

@@ -12,7 +12,7 @@ vi.mock('../../../../src/features/certificates/verify-peers.ts')
 vi.mock('../../../../src/session/run-stages.ts')
 
 test('a member that still serves its previous certificate at a pause is restarted as part of the paused operation', async () => {
-  const stale = [{ host: 'node1', use: 'server', serial: 'A1', wanted: 'B2' } as const]
+  const stale = [{ host: 'node1', use: 'server', serial: 'A1', desired: 'B2' } as const]
   vi.mocked(proveServed).mockResolvedValueOnce({ stale, notSeen: [] }).mockResolvedValue({ stale: [], notSeen: [] })
   vi.mocked(provePeers).mockResolvedValue({ proved: 6, failed: [], notSeen: [] })
   const session = { emit: () => {}, ask: { confirm: () => Promise.resolve(true) }, connections: new Map() }

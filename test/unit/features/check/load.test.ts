@@ -13,7 +13,7 @@ test.each([
   ['s', /needs a healthy member/, stopped(of, 'node2')],
   ['m', /free space/, host(of, 'node2', { space: new Map([['/d', { freeKiB: 300_000, fileSystem: 'xfs' }]]) })],
 ] as const)('load %s: %s', (size, message, node2) => {
-  const [problem] = loadProblems(of, reading({ node2 }, { cluster: of }).seen, size)
+  const [problem] = loadProblems(of, reading({ node2 }, { cluster: of }).observed, size)
   expect(problem?.error.message ?? '').toMatch(message)
 })
 

@@ -34,7 +34,7 @@ function checked(second: Second): CheckJson {
   }))
   return verdictOf({
     cluster: of,
-    seen: reading({ node2: host(of, 'node2', second.on) }).seen,
+    observed: reading({ node2: host(of, 'node2', second.on) }).observed,
     hosts: nodes.map((each) => ({ ...each, roundTripsMs: { node1: each.ms } })),
     disks: new Map(nodes.map((each) => [each.node.name, each.disk])),
     load: second.load ?? null,

@@ -11,8 +11,8 @@ import { cluster, reading, stopped } from '../../observe/samples.ts'
 const of = cluster()
 
 function marked(marks: Record<string, string>, down: string[] = []) {
-  const { seen } = reading(Object.fromEntries(down.map((name) => [name, stopped(of, name)])))
-  return Object.entries(marks).reduce((state, [name, phase]) => withAnswer(state, name, 'mark', phase), seen)
+  const { observed } = reading(Object.fromEntries(down.map((name) => [name, stopped(of, name)])))
+  return Object.entries(marks).reduce((state, [name, phase]) => withAnswer(state, name, 'mark', phase), observed)
 }
 
 test.each([

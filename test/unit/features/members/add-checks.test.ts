@@ -17,7 +17,7 @@ function withNodes(size: number, parts: Record<string, unknown> = {}): Cluster {
 }
 
 /** Three members are healthy, and the hosts of node4 and node5 are empty. `members` is etcd's list. */
-function seen(members: MemberEntry[] = three, others: Record<string, ObservedHost> = {}): ObservedState {
+function observed(members: MemberEntry[] = three, others: Record<string, ObservedHost> = {}): ObservedState {
   const bare = (name: string): ReachedHost => ({ ...stopped(of, name), formed: undefined, dataEntries: [] })
   return {
     hosts: new Map(
@@ -40,8 +40,8 @@ const words = (from: ObservedState, inventory: Cluster = of): string[][] =>
   })
 
 test('a new node can join three healthy members', () => {
-  expect(words(seen())).toEqual([])
-  expect(joinProgress(of, 'node4', seen())).toBe('absent')
+  expect(words(observed())).toEqual([])
+  expect(joinProgress(of, 'node4', observed())).toBe('absent')
 })
 
 describe('resumes an interrupted add whose operation record is lost', () => {
@@ -51,7 +51,7 @@ describe('resumes an interrupted add whose operation record is lost', () => {
     ['etcd 3.3: a voter that never started', { name: '', isLearner: false }, 'joining'],
     ['a voter', { isLearner: false }, 'joined'],
   ])('%s', (_, parts, expected) => {
-    const from = seen([...three, entry(parts)])
+    const from = observed([...three, entry(parts)])
     expect(words(from)).toEqual([])
     expect(joinProgress(of, 'node4', from)).toBe(expected)
   })
@@ -82,44 +82,44 @@ test('refuses while a member is at a loopback address, and names the command tha
 describe('refuses, and says what to do instead', () => {
   test('finishes another learner first, which etcd may know only by its peer URL', () => {
     for (const name of ['node5', '']) {
-      const [said] = words(seen([...three, entry({ id: 'e5', name, peerUrls: ['http://10.0.0.5:2380'] })]))
+      const [said] = words(observed([...three, entry({ id: 'e5', name, peerUrls: ['http://10.0.0.5:2380'] })]))
       expect(said?.[0]).toMatch(/node5 is still a learner/)
       expect(said).toContain('finish it: etcd-deploy member add node5')
     }
   })
 
   test('suggests to remove a learner that is not in the inventory', () => {
-    const [said] = words(seen([...three, entry({ id: 'f6', name: 'old', peerUrls: ['http://10.0.0.9:2380'] })]))
+    const [said] = words(observed([...three, entry({ id: 'f6', name: 'old', peerUrls: ['http://10.0.0.9:2380'] })]))
     expect(said?.slice(2)).toEqual(['or remove it: etcd-deploy member remove old'])
   })
 
   test('accepts a second learner if max-learners allows it', () => {
     const more = withNodes(5, { settings: { 'max-learners': 2 } })
     expect(
-      words(seen([...three, entry({ id: 'e5', name: 'node5', peerUrls: ['http://10.0.0.5:2380'] })]), more),
+      words(observed([...three, entry({ id: 'e5', name: 'node5', peerUrls: ['http://10.0.0.5:2380'] })]), more),
     ).toEqual([])
   })
 
   test('a member with another name has its address', () => {
-    const [said] = words(seen([...three, entry({ name: 'former', isLearner: false })]))
+    const [said] = words(observed([...three, entry({ name: 'former', isLearner: false })]))
     expect(said?.[0]).toBe('etcd knows this member as former, the inventory calls it node4')
   })
 
   test('a member at another address has its name', () => {
-    const [said] = words(seen([...three, entry({ isLearner: false, peerUrls: ['http://10.0.0.44:2380'] })]))
+    const [said] = words(observed([...three, entry({ isLearner: false, peerUrls: ['http://10.0.0.44:2380'] })]))
     expect(said?.[0]).toMatch(/etcd knows node4 at http:\/\/10\.0\.0\.44:2380/)
     expect(said).toContain('or, if the previous host is lost: etcd-deploy member replace node4')
   })
 
   test('one of three members is down and must be removed or replaced first', () => {
-    const [said] = words(seen(three, { node3: stopped(of, 'node3') }))
+    const [said] = words(observed(three, { node3: stopped(of, 'node3') }))
     expect(said?.[1]).toBe('a cluster of 4 must have 3 healthy, 2 are (not healthy: node3)')
     expect(said).toContain('if node3 is dead: etcd-deploy member remove node3, or etcd-deploy member replace node3')
   })
 
   test('no member answers', () => {
     const down = Object.fromEntries(['node1', 'node2', 'node3'].map((name) => [name, stopped(of, name)]))
-    expect(words(seen(three, down))).toHaveLength(1)
+    expect(words(observed(three, down))).toHaveLength(1)
   })
 })
 
@@ -132,7 +132,7 @@ describe('data on the host of the new member', () => {
   })
   const withFiles = (files: Record<string, ObservedFile>, parts: Partial<ReachedHost> = {}): ObservedState => {
     const all = { ['/var/lib/etcd/member']: folder, ...files }
-    return seen(three, {
+    return observed(three, {
       node4: { ...stopped(of, 'node4'), formed: undefined, files: new Map(Object.entries(all)), ...parts },
     })
   }

@@ -10,7 +10,7 @@ import type { ObservedState } from '../../../../src/observe/state.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import { cluster, etcd, host, memberEntries } from '../../observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../steps/local-script.ts'
-import { wanted } from '../../desired/samples.ts'
+import { desiredState } from '../../desired/samples.ts'
 
 /**
  * Acts like etcd with a frozen leader: it applies a request, but answers too late. It refuses the same request the second time, with etcd's
@@ -53,11 +53,11 @@ test.each([
 })
 
 function scriptOf(step: Step<DesiredState, ObservedState>, members: MemberEntry[]) {
-  const seen: ObservedState = {
+  const observed: ObservedState = {
     hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name, { etcd: etcd(of, name, { members }) })])),
   }
-  const want = { ...wanted(of, seen, { kind: 'formed', token: 't', clusterId: 'cc' }), joins: 'node3' }
-  const [change] = nextWave([step], want, seen)
+  const desired = { ...desiredState(of, observed, { kind: 'formed', token: 't', clusterId: 'cc' }), joins: 'node3' }
+  const [change] = nextWave([step], desired, observed)
   if (change === undefined) throw new Error('no change')
   return change.script
 }

@@ -11,7 +11,7 @@ import { leavingProblems } from '../../../../src/features/members/removal-checks
 import type { ObservedFile, ObservedHost, ReachedHost, ObservedState } from '../../../../src/observe/state.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
-import { wanted } from '../../desired/samples.ts'
+import { desiredState } from '../../desired/samples.ts'
 
 const of = cluster()
 const at = layoutOf(of)
@@ -30,7 +30,7 @@ function files(name: string, clusterName = of.name): [string, ObservedFile][] {
   ]
 }
 
-const membersOfThree = wanted(
+const membersOfThree = desiredState(
   of,
   { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) },
   formation,
@@ -47,7 +47,7 @@ function member(name: string, parts: Partial<ReachedHost> = {}): ReachedHost {
 }
 
 /** Hosts whose members answer with this member list. */
-function seen(members = memberEntries(of), hosts: Record<string, ObservedHost> = {}): ObservedState {
+function observed(members = memberEntries(of), hosts: Record<string, ObservedHost> = {}): ObservedState {
   const all = of.nodes.map(({ name }): [string, ObservedHost] => [
     name,
     hosts[name] ?? member(name, { etcd: etcd(of, name, { members }) }),
@@ -57,7 +57,7 @@ function seen(members = memberEntries(of), hosts: Record<string, ObservedHost> =
 
 function desiredWithout(name: string, now: ObservedState): DesiredState {
   const rest: Cluster = { ...of, nodes: of.nodes.filter((node) => node.name !== name) }
-  return { ...wanted(rest, now, formation), leaves: { name, id: ids[name] ?? '' } }
+  return { ...desiredState(rest, now, formation), leaves: { name, id: ids[name] ?? '' } }
 }
 
 /** Lists the changes of members, in order, from the first stage that is not reached. */
@@ -81,13 +81,13 @@ const clearing = [
 const renaming = ['node1: install …', 'node2: install …', 'node1: write …', 'node2: write …']
 
 test('removes the member, cleans up its host, and updates the files of the others without a restart', () => {
-  const steps = done(seen())
+  const steps = done(observed())
   expect(steps.slice(0, 4)).toEqual(['node1: remove node3 from the cluster', ...clearing])
   expect(steps.slice(4).toSorted()).toEqual(renaming.toSorted())
 })
 
 test('another member removes the leader, after the leadership was handed over', () => {
-  const now = seen()
+  const now = observed()
   const [[change] = []] = allWaves(playbook.stages[0]!, desiredWithout('node1', now), now)
   expect(change).toMatchObject({ host: 'node2', what: 'remove node1 from the cluster' })
   expect(change?.script.args?.slice(0, 3)).toEqual(['a1', 'b2', 'http://10.0.0.1:2379'])
@@ -96,19 +96,19 @@ test('another member removes the leader, after the leadership was handed over', 
 test('after an interruption, it still cleans up the host, whether the member runs or not', () => {
   const left = { etcd: etcd(of, 'node1', { members: twoMembers }) }
   const others = { node1: member('node1', left), node2: member('node2', left) }
-  expect(done(seen(twoMembers, others)).slice(0, 3)).toEqual(clearing)
+  expect(done(observed(twoMembers, others)).slice(0, 3)).toEqual(clearing)
   const exited = { ...stopped(of, 'node3'), files: new Map(files('node3')) }
-  expect(done(seen(twoMembers, { ...others, node3: exited })).slice(0, 3)).toEqual(clearing)
+  expect(done(observed(twoMembers, { ...others, node3: exited })).slice(0, 3)).toEqual(clearing)
 })
 
 test('removes a member whose host is unreachable, and updates the files of the others', () => {
-  const steps = done(seen(memberEntries(of), { node3: away }))
+  const steps = done(observed(memberEntries(of), { node3: away }))
   expect(steps[0]).toBe('node1: remove node3 from the cluster')
   expect(steps.slice(1).toSorted()).toEqual(renaming.toSorted())
 })
 
 test('does not stop the member or rename its data until etcd has removed it', () => {
-  const now = seen()
+  const now = observed()
   expect(allWaves(playbook.stages[1]!, desiredWithout('node3', now), now)).toEqual([])
   const withoutList = new Map(
     of.nodes.map(({ name }) => [name, member(name, { etcd: etcd(of, name, { members: undefined }) })]),
@@ -135,7 +135,7 @@ test.each<[string, Partial<ReachedHost>, RegExp]>([
     name,
     member(name, { etcd: etcd(of, name, { members: twoMembers }) }),
   ])
-  const now = seen(twoMembers, { ...(Object.fromEntries(others) as Record<string, ObservedHost>), node3 })
+  const now = observed(twoMembers, { ...(Object.fromEntries(others) as Record<string, ObservedHost>), node3 })
   expect(done(now).filter((step) => step.startsWith('node3'))).toEqual([])
   const [problem, ...more] = leavingProblems(of, { name: 'node3', id: 'c3', node: of.nodes[2]! }, now)
   expect(more).toEqual([])
@@ -148,14 +148,14 @@ test('status finds the current stage from the operation record', async () => {
   expect(known?.running.leaves).toEqual({ name: 'node3', id: 'c3', node: of.nodes[2] })
   const progress = (now: ObservedState): string | undefined =>
     known && standingOf(known, desiredWithout('node3', now), now).text
-  expect(progress(seen())).toBe('in stage 1 of 3: the member is removed from the cluster')
+  expect(progress(observed())).toBe('in stage 1 of 3: the member is removed from the cluster')
   const others = ['node1', 'node2'].map((name) => [
     name,
     member(name, { etcd: etcd(of, name, { members: twoMembers }) }),
   ])
   const left = Object.fromEntries(others) as Record<string, ObservedHost>
-  expect(progress(seen(twoMembers, left))).toBe('in stage 2 of 3: the removed member is gone from its host')
-  expect(progress(seen(twoMembers, { ...left, node3: away }))).toBe(
+  expect(progress(observed(twoMembers, left))).toBe('in stage 2 of 3: the removed member is gone from its host')
+  expect(progress(observed(twoMembers, { ...left, node3: away }))).toBe(
     'in stage 3 of 3: the settings of the other members no longer contain it',
   )
 })

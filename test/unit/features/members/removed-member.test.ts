@@ -10,7 +10,7 @@ const [node1, node2, node3] = of.nodes
 const rest = { ...of, nodes: of.nodes.slice(0, 2) }
 const three = memberEntries(of)
 
-function seen(members: MemberEntry[] = three): ObservedState {
+function observed(members: MemberEntry[] = three): ObservedState {
   return { hosts: new Map([['node1', host(of, 'node1', { etcd: etcd(of, 'node1', { members }) })]]) }
 }
 
@@ -61,7 +61,7 @@ test.each<[string, string, MemberEntry[], object]>([
     { id: '8e9e05c52164694d' },
   ],
 ])('finds %s', (_, word, members, removed) => {
-  const found = leaverNamed(of, word, seen(members), undefined)
+  const found = leaverNamed(of, word, observed(members), undefined)
   expect(found).toMatchObject(removed)
   expect(found !== undefined && 'node' in found).toBe('node' in removed || word === '00000000000000c3')
 })
@@ -70,11 +70,11 @@ test.each([
   ['neither of which is in the inventory', 'old', [entry({ name: 'old' }), entry({ id: 'd4', name: 'old' })], 'd4'],
   ['one of which is in the inventory', 'node3', [entry({ name: 'node3' })], 'c3'],
 ])('two members of one name, %s, are removed by their IDs only', (_, word, more, id) => {
-  const refusal = refusalOf(() => leaverNamed(of, word, seen([...three, ...more]), undefined))
+  const refusal = refusalOf(() => leaverNamed(of, word, observed([...three, ...more]), undefined))
   expect(refusal).toMatchObject({ message: `etcd has 2 members named ${word}`, exitCode: 3 })
   expect(refusal.answered).toMatch(/8e9e05c52164694d is .*\n?/)
   expect(refusal.next.join('\n')).toContain(`etcd-deploy member remove ${id}`)
-  expect(leaverNamed(of, id, seen([...three, ...more]), undefined)).toMatchObject({ id })
+  expect(leaverNamed(of, id, observed([...three, ...more]), undefined)).toMatchObject({ id })
 })
 
 test('a node with the address of another member is not removed, by either name, but each member by its ID', () => {
@@ -106,15 +106,19 @@ function refusalOf(act: () => unknown): DeployError {
 }
 
 test('an unknown or empty name finds no member', () => {
-  for (const word of ['node9', '0', '']) expect(leaverNamed(of, word, seen(unnamed), undefined)).toBeUndefined()
+  for (const word of ['node9', '0', '']) expect(leaverNamed(of, word, observed(unnamed), undefined)).toBeUndefined()
 })
 
 test('finds a removed member whose host still needs a cleanup, also while etcd still lists it', () => {
   const left = { node: node3 ?? expect.fail(), memberId: 'c3', since: '' }
-  expect(leaverNamed(rest, 'node3', seen(three.slice(0, 2)), left)).toEqual({ name: 'node3', id: 'c3', node: node3 })
-  expect(leaverNamed(rest, 'node3', seen(), left)).toEqual({ name: 'node3', id: 'c3', node: node3 })
+  expect(leaverNamed(rest, 'node3', observed(three.slice(0, 2)), left)).toEqual({
+    name: 'node3',
+    id: 'c3',
+    node: node3,
+  })
+  expect(leaverNamed(rest, 'node3', observed(), left)).toEqual({ name: 'node3', id: 'c3', node: node3 })
   const elsewhere = [...three.slice(0, 2), entry({ name: 'node3' })]
-  expect(leaverNamed(rest, 'node3', seen(elsewhere), left)).toEqual({ name: 'node3', id: '8e9e05c52164694d' })
+  expect(leaverNamed(rest, 'node3', observed(elsewhere), left)).toEqual({ name: 'node3', id: '8e9e05c52164694d' })
 })
 
 test('restores the member from the operation record, by name or ID', () => {

@@ -23,7 +23,7 @@ const withData = (unit: Partial<ReachedHost['unit']> = {}): ReachedHost => ({ ..
 const empty = stopped(of, 'node1')
 const ofAnother = { ...withData(), logIds: { clusterId: 'dd', memberId: 'a1' } }
 
-function seen(node1: ObservedHost, node2 = away, node3 = away): ObservedState {
+function observed(node1: ObservedHost, node2 = away, node3 = away): ObservedState {
   return { hosts: new Map(Object.entries({ node1, node2, node3 })) }
 }
 
@@ -43,7 +43,7 @@ test.each<[string, ObservedHost, string]>([
   ['hangs', host(of, 'node1', { etcd: undefined }), 'unknown whether'],
   ['waits for its peers', withData({ active: 'activating' }), 'accepted'],
 ])('the check for a leader, with a survivor that %s', (_, on, result) => {
-  expect(text(checkNoLeader(of, seen(on)))).toContain(result)
+  expect(text(checkNoLeader(of, observed(on)))).toContain(result)
 })
 
 test.each<[string, ObservedHost, number, string]>([
@@ -52,20 +52,20 @@ test.each<[string, ObservedHost, number, string]>([
   ['has no data', empty, 3, 'accepted'],
   ['keeps crashing', withData({ active: 'activating', sub: 'auto-restart' }), 3, 'accepted'],
 ])('the check for a majority, with a second member that %s', (_, second, total, result) => {
-  expect(text(checkQuorumIsLost(of, total, seen(withData(), second)))).toContain(result)
+  expect(text(checkQuorumIsLost(of, total, observed(withData(), second)))).toContain(result)
 })
 
 test('a learner does not count for the majority', () => {
   const answer = etcd(of, 'node1')
   const members = answer.members!.map((member) => ({ ...member, isLearner: member.name === 'node2' }))
-  expect(text(checkQuorumIsLost(of, 3, seen({ ...withData(), etcd: { ...answer, members } }, withData())))).toBe(
+  expect(text(checkQuorumIsLost(of, 3, observed({ ...withData(), etcd: { ...answer, members } }, withData())))).toBe(
     'accepted',
   )
 })
 
 test('a host that refuses the login is not gone', () => {
   const refusing: ObservedHost = { kind: 'unreachable', error: new DeployError({ message: 'login failed' }) }
-  expect(text(checkSilent(of, seen(empty, refusing)))).toBe('login failed')
+  expect(text(checkSilent(of, observed(empty, refusing)))).toBe('login failed')
 })
 
 test('--gone accepts only missing hosts', () => {
@@ -75,15 +75,15 @@ test('--gone accepts only missing hosts', () => {
 })
 
 test('data is not renamed if it belongs to another cluster, or if its member has found a quorum again', () => {
-  expect(checkClusterId(seen(withData(), ofAnother), 'cc')).toMatchObject([{ error: { host: 'node2' } }])
-  expect(checkStillStopped(seen(withData(), host(of, 'node2')), ['node1', 'node2'])).toMatchObject([
+  expect(checkClusterId(observed(withData(), ofAnother), 'cc')).toMatchObject([{ error: { host: 'node2' } }])
+  expect(checkStillStopped(observed(withData(), host(of, 'node2')), ['node1', 'node2'])).toMatchObject([
     { error: { host: 'node2' } },
   ])
 })
 
 test('members are missing also if the inventory and pki/ no longer have them', () => {
   const alone = { ...of, nodes: of.nodes.slice(0, 1) }
-  const state = seen(unhealthy({}))
+  const state = observed(unhealthy({}))
   expect(namesOf(missingMembers(alone, oldMembers(alone, of.nodes.slice(0, 2), state), state))).toEqual([
     'node2',
     'node3',
@@ -96,7 +96,7 @@ test.each<[string, ObservedHost, boolean]>([
   ['has the data of the new cluster', ofAnother, false],
   ['does not answer', away, false],
 ])('whether the source may be chosen again if a survivor %s', (_, second, result) => {
-  expect(isUntouched(of, { survivors: ['node1', 'node2'], clusterId: 'cc' }, seen(withData(), second))).toBe(result)
+  expect(isUntouched(of, { survivors: ['node1', 'node2'], clusterId: 'cc' }, observed(withData(), second))).toBe(result)
 })
 
 test.each<[string | undefined, boolean, string]>([
@@ -124,9 +124,9 @@ test.each(['recover', 'snapshot restore', 'snapshot restore --replace'])('no res
 })
 
 test.each<[string, ObservedState, number, string]>([
-  ['a minority serves', seen(host(of, 'node1')), 1, 'only 1 of its 3 voters'],
-  ['a majority serves', seen(host(of, 'node1'), host(of, 'node2')), 2, 'accepted'],
-  ['no member serves', seen(unhealthy({ leader: undefined })), 1, 'accepted'],
+  ['a minority serves', observed(host(of, 'node1')), 1, 'only 1 of its 3 voters'],
+  ['a majority serves', observed(host(of, 'node1'), host(of, 'node2')), 2, 'accepted'],
+  ['no member serves', observed(unhealthy({ leader: undefined })), 1, 'accepted'],
 ])('the check of gone members, if %s', (_, state, left, result) => {
   expect(text(checkStillConnected(of, state, of.nodes.slice(left)))).toContain(result)
 })

@@ -64,18 +64,18 @@ function fragmented(freeMiB: number, errors: string[] = []) {
     files: new Map([[layoutOf(of).etcdutl, {} as ObservedFile]]),
     space: new Map([['/var/lib/etcd', { freeKiB: freeMiB * 1024, fileSystem: 'xfs' }]]),
   })
-  return reading({ node2 }).seen
+  return reading({ node2 }).observed
 }
 
 test('a backup that begins on another host during the run delays the next member', () => {
-  const next = (seen: ReturnType<typeof fragmented>) => defragment(of, []).next({} as DesiredState, seen)
+  const next = (observed: ReturnType<typeof fragmented>) => defragment(of, []).next({} as DesiredState, observed)
   expect(next(fragmented(700))).toMatchObject([{ takesDown: 'node2' }])
   expect(next(withAnswer(fragmented(700), 'node3', 'busy', 'backup\n'))).toMatchObject([{ host: 'node3', waits: true }])
 })
 
 test('a member that is not healthy is not defragmented', () => {
-  const seen = withHost(fragmented(700), 'node2', (on) => ({ etcd: on.etcd && { ...on.etcd, healthy: false } }))
-  expect(defragment(of, []).next({} as DesiredState, seen)).toEqual([])
+  const observed = withHost(fragmented(700), 'node2', (on) => ({ etcd: on.etcd && { ...on.etcd, healthy: false } }))
+  expect(defragment(of, []).next({} as DesiredState, observed)).toEqual([])
 })
 
 test('the disk needs room for the part in use', () => {

@@ -22,31 +22,31 @@ describe('without quorum, and with a new host in the inventory', () => {
     etcd: etcd(three, 'node1', { healthy: false, members: undefined }, { leader: undefined }),
   })
   const lost = reading({ node1, node2: away, node3: unused('node3') })
-  const voters = recordedVoters(three, members, lost.seen)
+  const voters = recordedVoters(three, members, lost.observed)
 
   test('only the members in pki/ count', () => {
     const shown = text({ ...lost, recordedVoters: voters })
     expect(shown).toContain('quorum is lost: 2 of 2 needed, 0 healthy')
     expect(shown).toContain('node3: absent: it is no member yet')
-    expect(lostQuorumProblems(three, lost.seen, voters)[0]?.error.next.join()).toContain('recover --gone node2')
+    expect(lostQuorumProblems(three, lost.observed, voters)[0]?.error.next.join()).toContain('recover --gone node2')
   })
 
   test('a member that the inventory lacks still counts', () => {
     const edited = { ...three, nodes: three.nodes.filter(({ name }) => name !== 'node2') }
     const of = reading({ node1, node3: unused('node3') }, { cluster: edited })
-    expect(statusOf({ ...of, recordedVoters: recordedVoters(edited, members, of.seen) }).quorum.voters).toBe(2)
+    expect(statusOf({ ...of, recordedVoters: recordedVoters(edited, members, of.observed) }).quorum.voters).toBe(2)
   })
 
   test('a host with traces of a member counts, as pki/ may be old', () => {
-    const { seen } = reading({ node1, node2: away, node3: stopped(three, 'node3') })
-    expect(recordedVoters(three, members, seen)).toEqual(['node1', 'node2', 'node3'])
+    const { observed } = reading({ node1, node2: away, node3: stopped(three, 'node3') })
+    expect(recordedVoters(three, members, observed)).toEqual(['node1', 'node2', 'node3'])
   })
 
   test.each([
     [members, /no member yet/],
     [three.nodes, /data is gone/],
   ])('up refuses the empty host: %#', (recorded, message) => {
-    const decided = decideFormation(three, lost.seen, { clusterId: 'cc', token: 't', members: recorded }, 'fresh')
+    const decided = decideFormation(three, lost.observed, { clusterId: 'cc', token: 't', members: recorded }, 'fresh')
     const refused = 'refused' in decided ? decided.refused : []
     expect(refused.find(({ error }) => error.host === 'node3')?.error.message).toMatch(message)
   })

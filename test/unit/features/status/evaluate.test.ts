@@ -20,8 +20,8 @@ import { statusOf, statusText } from './with-sections.ts'
 const three = cluster()
 
 /** A host of `three` whose member gives other answers. */
-function answers(name: string, seen: Parameters<typeof etcd>[2], status: Parameters<typeof etcd>[3] = {}) {
-  return host(three, name, { etcd: etcd(three, name, seen, status) })
+function answers(name: string, observed: Parameters<typeof etcd>[2], status: Parameters<typeof etcd>[3] = {}) {
+  return host(three, name, { etcd: etcd(three, name, observed, status) })
 }
 
 function member(of: StatusReading, name: string) {

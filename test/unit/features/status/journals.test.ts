@@ -33,9 +33,9 @@ test('reads the newest lines of a long journal', async () => {
     durationMs: 1,
   })
   const connections = new Map([['node1', { kind: 'connected' as const, host: { run } as unknown as Host }]])
-  const seen = {
+  const observed = {
     hosts: new Map([['node1', { ...stopped(of, 'node1'), unit: { ...stopped(of, 'node1').unit, loaded: true } }]]),
   }
-  const journals = await readJournals({ cluster: of, connections, signal: new AbortController().signal }, seen)
+  const journals = await readJournals({ cluster: of, connections, signal: new AbortController().signal }, observed)
   expect(journals.get('node1')).toMatch(/\n900\n$/)
 })

@@ -24,6 +24,6 @@ test.each([
   ['3.4.23', '3.5.30', ['/a'], {}, false],
 ])('from %s to %s with the v2 keys %j and the settings %j, enable-v2 is added: %s', (from, to, keys, settings, is) => {
   const of = cluster({ version: to, settings })
-  const { seen } = reading({ node1: host(of, 'node1', { v2: { keys, isServed: true } }) })
-  expect(needsEnableV2(of, { from, to }, seen)).toBe(is)
+  const { observed } = reading({ node1: host(of, 'node1', { v2: { keys, isServed: true } }) })
+  expect(needsEnableV2(of, { from, to }, observed)).toBe(is)
 })

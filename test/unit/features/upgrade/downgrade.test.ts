@@ -9,7 +9,7 @@ import { turned, wayArguments, wayRecorded, wayTo } from '../../../../src/featur
 import { allWaves } from '../../../../src/engine/plan.ts'
 import type { EndpointStatus } from '../../../../src/etcd/etcdctl-output.ts'
 import type { ObservedState } from '../../../../src/observe/state.ts'
-import { wanted } from '../../desired/samples.ts'
+import { desiredState } from '../../desired/samples.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 import { formed } from '../../steps/quorum-states.ts'
 
@@ -43,18 +43,18 @@ test.each([
   ['low converted down', true, ''],
   ['low low upgraded', true, ''],
 ])('with the members %s, the restarts may begin: %s', (words, isReached, changes) => {
-  const seen = members(words)
-  const want = wanted(lower, seen, formed)
+  const observed = members(words)
+  const desired = desiredState(lower, observed, formed)
   const stage = downgradeStage([enableDowngrade, awaitStorageVersion])
-  expect(stage.reached(want, seen)).toBe(isReached)
-  const waves = allWaves(stage, want, seen).map((wave) => wave.map(({ what }) => what.split(' ')[0]).join(' '))
+  expect(stage.reached(desired, observed)).toBe(isReached)
+  const waves = allWaves(stage, desired, observed).map((wave) => wave.map(({ what }) => what.split(' ')[0]).join(' '))
   expect(waves.join(', ')).toBe(changes)
 })
 
 test('only the way to the higher release cancels a downgrade', () => {
-  const seen = members('converted converted converted')
-  expect(cancelDowngrade.next(wanted(higher, seen, formed), seen)).toHaveLength(1)
-  expect(cancelDowngrade.next(wanted(lower, seen, formed), seen)).toEqual([])
+  const observed = members('converted converted converted')
+  expect(cancelDowngrade.next(desiredState(higher, observed, formed), observed)).toHaveLength(1)
+  expect(cancelDowngrade.next(desiredState(lower, observed, formed), observed)).toEqual([])
 })
 
 test('a recorded downgrade can be turned back and forth while both releases run', () => {

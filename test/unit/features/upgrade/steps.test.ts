@@ -13,7 +13,7 @@ import { turned, wayArguments, wayRecorded, wayTo } from '../../../../src/featur
 import type { DesiredMember, DesiredState } from '../../../../src/desired/state.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 import { formed } from '../../steps/quorum-states.ts'
-import { wanted } from '../../desired/samples.ts'
+import { desiredState } from '../../desired/samples.ts'
 import { errorsOf } from '../../errors-of.ts'
 
 const next = cluster({ version: '3.7.3' })
@@ -21,8 +21,8 @@ const old = cluster({ version: '3.6.16' })
 
 /** All members run 3.6.16, except for the given parts. */
 function members(parts: Partial<ReachedHost> = {}, of: Cluster = next, version = '3.6.16'): ObservedState {
-  const seen = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
-  const runs = wanted(old, seen, formed)
+  const observed = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
+  const runs = desiredState(old, observed, formed)
   const hosts = of.nodes.map(({ name }): [string, ReachedHost] => {
     const environment = runs.members.get(name)?.environment ?? {}
     return [
@@ -42,8 +42,8 @@ function asked(parts: Partial<ObservedUpgrade>): Pick<ReachedHost, 'upgrade'> {
   return { upgrade: { snapshotIndex: 0n, waiting: undefined, installed: '3.6.16', freeKiB: 2 ** 20, ...parts } }
 }
 
-function desiredOf(seen: ObservedState): DesiredState {
-  const want = wanted(next, seen, formed)
+function desiredOf(observed: ObservedState): DesiredState {
+  const desired = desiredState(next, observed, formed)
   const binary = (name: string): DesiredFile => ({
     path: `/opt/etcd/bin/${name}`,
     mode: 0o755,
@@ -52,20 +52,20 @@ function desiredOf(seen: ObservedState): DesiredState {
     shows: 'binary',
     content: { kind: 'file', path: name, size: 1, sha256: 'ab'.repeat(32) },
   })
-  const withBinaries = [...want.members].map(([name, member]): [string, DesiredMember] => [
+  const withBinaries = [...desired.members].map(([name, member]): [string, DesiredMember] => [
     name,
     { ...member, binaries: [binary('etcd'), binary('etcdctl')] },
   ])
-  return { ...want, members: new Map(withBinaries) }
+  return { ...desired, members: new Map(withBinaries) }
 }
 
-function planned(past: bigint | undefined, seen: ObservedState): string[][] {
+function planned(past: bigint | undefined, observed: ObservedState): string[][] {
   const { stages } = upgrade(past === undefined ? {} : { past })
-  const want = desiredOf(seen)
-  const first = stageAt(stages, want, seen)
-  let now = seen
+  const desired = desiredOf(observed)
+  const first = stageAt(stages, desired, observed)
+  let now = observed
   return stages.slice(first).flatMap((stage) => {
-    const waves = allWaves(stage, want, now)
+    const waves = allWaves(stage, desired, now)
     now = waves.flat().reduce((state, change) => change.predict(state), now)
     return waves.map((wave) => wave.map(({ host: name, what }) => `${name}: ${what}`))
   })
@@ -129,14 +129,14 @@ test('the upgrade path is the same after it was written to the record and read a
 })
 
 describe('a member that fails to start with the next minor version', () => {
-  const adviceFor = (seen: ObservedState, stdout: string): string => {
-    const want = desiredOf(seen)
-    const change = upgradeMembers.next(want, seen).find(({ host: name }) => name === 'node3')
+  const adviceFor = (observed: ObservedState, stdout: string): string => {
+    const desired = desiredOf(observed)
+    const change = upgradeMembers.next(desired, observed).find(({ host: name }) => name === 'node3')
     return [change?.explain?.({ stdout, stderr: '', code: 1 }).next ?? []].flat().join('\n')
   }
   const asOthers = members()
   const last = ['node1', 'node2'].reduce(
-    (seen, name) => withHost(seen, name, () => ({ etcd: etcd(next, name, {}, { version: '3.7.3' }) })),
+    (observed, name) => withHost(observed, name, () => ({ etcd: etcd(next, name, {}, { version: '3.7.3' }) })),
     asOthers,
   )
 
@@ -177,8 +177,8 @@ describe('another release during an upgrade', () => {
 })
 
 describe('checkUpgrade', () => {
-  const messages = (of: Cluster, seen: ObservedState): string[] =>
-    errorsOf(checkUpgrade(of, seen)).map(({ message }) => message)
+  const messages = (of: Cluster, observed: ObservedState): string[] =>
+    errorsOf(checkUpgrade(of, observed)).map(({ message }) => message)
 
   test('accepts a healthy cluster', () => {
     expect(checkUpgrade(next, members())).toEqual([])
@@ -189,8 +189,8 @@ describe('checkUpgrade', () => {
   })
 
   test('refuses an unhealthy member', () => {
-    const seen = { hosts: new Map(members().hosts).set('node3', stopped(next, 'node3')) }
-    expect(errorsOf(checkUpgrade(next, seen))).toMatchObject([{ host: 'node3', exitCode: 3 }])
+    const observed = { hosts: new Map(members().hosts).set('node3', stopped(next, 'node3')) }
+    expect(errorsOf(checkUpgrade(next, observed))).toMatchObject([{ host: 'node3', exitCode: 3 }])
   })
 
   test('refuses enable-v2 only from 3.5 to 3.6', () => {
@@ -230,8 +230,10 @@ describe('stageBinaries', () => {
   const whats = (parts: Partial<ObservedUpgrade>, pushed: string): string[] => {
     const sums = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
     const files = new Map([[layoutOf(next).binarySums, { ...sums, text: `# etcd ${pushed}\n` }]])
-    const seen = members({ ...asked(parts), files })
-    return stageBinaries.next(desiredOf(seen), seen).flatMap(({ host: name, what }) => (name === 'node1' ? [what] : []))
+    const observed = members({ ...asked(parts), files })
+    return stageBinaries
+      .next(desiredOf(observed), observed)
+      .flatMap(({ host: name, what }) => (name === 'node1' ? [what] : []))
   }
 
   test.each<[string, Partial<ObservedUpgrade>, string, RegExp[]]>([

@@ -17,7 +17,7 @@ function command(parts: Partial<ReachedHost>, at = node) {
 }
 
 /** The firewall of a host with these programs, as the probe prints it and the code parses it. */
-async function seen(programs: Record<string, string>) {
+async function observed(programs: Record<string, string>) {
   const folder = await temporaryFolder(onTestFinished)
   await putPrograms(folder, { systemctl: 'echo inactive; exit 3', ...programs })
   const { stdout, code } = await runHere({ text: `${observeFirewall}\nsee_firewall || :` }, folder)
@@ -33,7 +33,7 @@ describe('firewalld', () => {
       systemctl: '[ "$*" = "is-active firewalld.service" ] && echo active',
       'firewall-cmd': `[ "$1" = --get-active-zones ] && printf '${zones.replaceAll('\n', '\\n')}\\n'`,
     }
-    expect(await seen(programs)).toEqual({
+    expect(await observed(programs)).toEqual({
       kind: 'firewalld',
       zones: new Map([
         ['eth0', 'public'],
@@ -73,7 +73,7 @@ describe('nftables', () => {
 		type filter hook forward priority filter; policy drop;
 	}
 }`
-  const nft = (text: string) => seen({ nft: `[ "$*" = "list ruleset" ] && cat <<'END'\n${text}\nEND` })
+  const nft = (text: string) => observed({ nft: `[ "$*" = "list ruleset" ] && cat <<'END'\n${text}\nEND` })
 
   test.each([
     ['drops unknown connections', 'drop', ''],

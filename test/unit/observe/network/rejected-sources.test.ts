@@ -24,6 +24,6 @@ test('omits an address that the certificate of the member names since the reject
   const file = { type: 'file' as const, mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 }
   const node1 = host(of, 'node1', { files: new Map([[layoutOf(of).peerCert, { ...file, text: certificate.pem }]]) })
   const journal = [line('10.0.0.200', 'node1'), line('10.0.0.201', 'node1')].join('\n')
-  const seen = { hosts: new Map([['node1', node1]]) }
-  expect(rejectedSources(of, seen, journal)).toEqual([{ member: 'node1', address: '10.0.0.201' }])
+  const observed = { hosts: new Map([['node1', node1]]) }
+  expect(rejectedSources(of, observed, journal)).toEqual([{ member: 'node1', address: '10.0.0.201' }])
 })

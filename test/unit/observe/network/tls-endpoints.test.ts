@@ -66,59 +66,59 @@ const withAdmin = { credentials: admin, signal: new AbortController().signal }
 
 test('reads the certificates of both ports, and the metrics from the client port', async () => {
   const { of, node } = clusterAt(await listening(secure(server)), await listening(secure(peer)), 'mutual')
-  const seen = await observeWire(of, node, forwarding, withAdmin)
-  expect(seen.server).toMatchObject({ kind: 'served', certificate: { serial: server.certificate.serial } })
-  expect(seen.peer).toMatchObject({ kind: 'served', certificate: { serial: peer.certificate.serial } })
-  expect(seen.metrics).toMatchObject({ kind: 'read', metrics: { activePeers: new Map([['b2', 1]]) } })
+  const observed = await observeWire(of, node, forwarding, withAdmin)
+  expect(observed.server).toMatchObject({ kind: 'served', certificate: { serial: server.certificate.serial } })
+  expect(observed.peer).toMatchObject({ kind: 'served', certificate: { serial: peer.certificate.serial } })
+  expect(observed.metrics).toMatchObject({ kind: 'read', metrics: { activePeers: new Map([['b2', 1]]) } })
 })
 
 test('reads the certificates, but no metrics, without a client certificate', async () => {
   const { of, node } = clusterAt(await listening(secure(server)), await listening(secure(peer)), 'mutual')
-  const seen = await observeWire(of, node, forwarding, { ...withAdmin, credentials: undefined })
-  expect(seen.server).toMatchObject({ kind: 'served', certificate: { serial: server.certificate.serial } })
-  expect(seen.peer).toMatchObject({ kind: 'served', certificate: { serial: peer.certificate.serial } })
-  expect(seen.metrics).toMatchObject({ kind: 'not-seen', why: expect.stringContaining('pki/') as string })
+  const observed = await observeWire(of, node, forwarding, { ...withAdmin, credentials: undefined })
+  expect(observed.server).toMatchObject({ kind: 'served', certificate: { serial: server.certificate.serial } })
+  expect(observed.peer).toMatchObject({ kind: 'served', certificate: { serial: peer.certificate.serial } })
+  expect(observed.metrics).toMatchObject({ kind: 'not-seen', why: expect.stringContaining('pki/') as string })
 })
 
 test('connects directly if sshd allows no forwarding or is unreachable', async () => {
   const { of, node } = clusterAt(await listening(secure(server)), await listening(secure(peer)), 'mutual')
   const unreachable: Connection = { kind: 'unreachable', error: new Error('no answer') }
   for (const connection of [refusing, unreachable]) {
-    const seen = await observeWire(of, node, connection, withAdmin)
-    expect([seen.server.kind, seen.peer.kind, seen.metrics.kind]).toEqual(['served', 'served', 'read'])
+    const observed = await observeWire(of, node, connection, withAdmin)
+    expect([observed.server.kind, observed.peer.kind, observed.metrics.kind]).toEqual(['served', 'served', 'read'])
   }
 })
 
 test('reads the metrics without TLS if TLS is off', async () => {
   const { of, node } = clusterAt(await listening(createHttp(answer)), 1, 'off')
-  const seen = await observeWire(of, node, forwarding, withAdmin)
-  expect(seen.metrics).toMatchObject({ kind: 'read' })
-  expect([seen.server.kind, seen.peer.kind]).toEqual(['not-seen', 'not-seen'])
+  const observed = await observeWire(of, node, forwarding, withAdmin)
+  expect(observed.metrics).toMatchObject({ kind: 'read' })
+  expect([observed.server.kind, observed.peer.kind]).toEqual(['not-seen', 'not-seen'])
 })
 
 test('does not wait long for a member that accepts a connection, but never answers', async () => {
   const { of, node } = clusterAt(await listening(createServer(() => {})), await listening(secure(peer)), 'mutual')
   const begunMs = performance.now()
-  const seen = await observeWire(of, node, forwarding, withAdmin)
-  expect(seen.server).toEqual({ kind: 'not-seen', why: 'no answer within 3 s' })
-  expect(seen.peer.kind).toBe('served')
+  const observed = await observeWire(of, node, forwarding, withAdmin)
+  expect(observed.server).toEqual({ kind: 'not-seen', why: 'no answer within 3 s' })
+  expect(observed.peer.kind).toBe('served')
   expect(performance.now() - begunMs).toBeLessThan(5000)
 })
 
 test('a timeout of a direct connection does not end the process', async () => {
   const [client, peers] = [await listening(createServer(() => {})), await listening(createServer(() => {}))]
   const { of, node } = clusterAt(client, peers, 'mutual')
-  const seen = await observeWire(of, node, refusing, withAdmin)
-  expect(seen.server).toMatchObject({ kind: 'not-seen' })
-  expect(seen.peer).toMatchObject({ kind: 'not-seen' })
+  const observed = await observeWire(of, node, refusing, withAdmin)
+  expect(observed.server).toMatchObject({ kind: 'not-seen' })
+  expect(observed.peer).toMatchObject({ kind: 'not-seen' })
 })
 
 test('reports both errors if nothing listens on the ports', async () => {
   const free = await listening(createServer())
   await new Promise<void>((resolve) => open.pop()?.close(() => resolve()))
   const { of, node } = clusterAt(free, 1, 'mutual')
-  const seen = await observeWire(of, node, refusing, withAdmin)
-  expect(seen.server).toEqual({
+  const observed = await observeWire(of, node, refusing, withAdmin)
+  expect(observed.server).toEqual({
     kind: 'not-seen',
     why: 'sshd on node1 does not forward connections; directly: ECONNREFUSED',
   })

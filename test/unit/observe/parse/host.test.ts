@@ -46,9 +46,9 @@ async function look(
   expect(blocks[0]?.code).toBe(0)
   // On a host, the script runs as root, but the tests may run as any user.
   const asRoot = (blocks[0]?.stdout ?? '').replace(/^#@ login\n\d+$/m, '#@ login\n0')
-  const seen = readHost(of, reading(asRoot))
-  if (seen.kind !== 'reached') throw seen.error
-  return seen
+  const observed = readHost(of, reading(asRoot))
+  if (observed.kind !== 'reached') throw observed.error
+  return observed
 }
 
 describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by %s', (interpreter) => {
@@ -59,20 +59,20 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by
     const of = local()
     mkdirSync(join(folder, 'data', 'member', 'wal'))
     writeFileSync(join(folder, 'data', 'member', 'wal', file), '')
-    const seen = await look(interpreter, of)
-    expect(seen).toMatchObject({ hasNoLog, logIds: undefined })
-    expect(hasWholeMember(clusterOn(of, 'node1'), seen)).toBe(!hasNoLog)
+    const observed = await look(interpreter, of)
+    expect(observed).toMatchObject({ hasNoLog, logIds: undefined })
+    expect(hasWholeMember(clusterOn(of, 'node1'), observed)).toBe(!hasNoLog)
   })
 
   test('has all its facts', async () => {
     const of = local()
     mkdirSync(of.paths.config)
     writeFileSync(join(of.paths.config, 'own.conf'), 'x')
-    const seen = await look(interpreter, of)
-    expect(seen).toMatchObject({ kernel: 'Linux', dataEntries: ['member'], configEntries: ['own.conf'] })
-    expect(seen.files.get(join(folder, 'data'))?.type).toBe('directory')
-    expect(Math.abs(seen.clock.hostMs - Date.now())).toBeLessThan(20_000)
-    for (const { address } of seen.addresses) expect(address).toMatch(/^[0-9a-f.:]+$/)
+    const observed = await look(interpreter, of)
+    expect(observed).toMatchObject({ kernel: 'Linux', dataEntries: ['member'], configEntries: ['own.conf'] })
+    expect(observed.files.get(join(folder, 'data'))?.type).toBe('directory')
+    expect(Math.abs(observed.clock.hostMs - Date.now())).toBeLessThan(20_000)
+    for (const { address } of observed.addresses) expect(address).toMatch(/^[0-9a-f.:]+$/)
   })
 
   test('has its CRL in base64', async () => {
@@ -160,8 +160,8 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by
 })
 
 test('an SSH user without root cannot read a host', () => {
-  const seen = readHost(local(), reading('#@ clock\n1\n#@ login\n1000\n'))
-  expect(seen).toMatchObject({
+  const observed = readHost(local(), reading('#@ clock\n1\n#@ login\n1000\n'))
+  expect(observed).toMatchObject({
     kind: 'unreachable',
     error: { message: expect.stringMatching(/not root/), answered: '1000' },
   })

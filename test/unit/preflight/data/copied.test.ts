@@ -3,7 +3,7 @@ import { checkCopiedData } from '../../../../src/preflight/data/copied.ts'
 import { cluster, host, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
-const seen = (memberId: string) => ({
+const observed = (memberId: string) => ({
   hosts: new Map([
     ['node1', host(of, 'node1')],
     ['node2', host(of, 'node2')],
@@ -12,15 +12,15 @@ const seen = (memberId: string) => ({
 })
 
 test('a host with the data of another member must be replaced', () => {
-  const [problem] = checkCopiedData(of, seen('a1'))
+  const [problem] = checkCopiedData(of, observed('a1'))
   expect(problem?.error).toMatchObject({ host: 'node3', exitCode: 3 })
   expect(problem?.error.message).toMatch(/^node3 has a copy of node1's data/)
   expect(problem?.error.next).toEqual([expect.stringMatching(/member replace node3$/)])
 })
 
 test('its own data, and data of a member that no longer exists, are no copy', () => {
-  expect(checkCopiedData(of, seen('c3'))).toEqual([])
-  expect(checkCopiedData(of, seen('ff'))).toEqual([])
+  expect(checkCopiedData(of, observed('c3'))).toEqual([])
+  expect(checkCopiedData(of, observed('ff'))).toEqual([])
 })
 
 test('members whose hosts have exchanged their addresses have their own data', () => {

@@ -9,7 +9,7 @@ import { errorsOf } from '../../errors-of.ts'
 const of = cluster()
 
 /** The named members are healthy, and the others are down. */
-function seen(serving: readonly string[], members: MemberEntry[], down: ObservedHost = away): ObservedState {
+function observed(serving: readonly string[], members: MemberEntry[], down: ObservedHost = away): ObservedState {
   const names = of.nodes.map(({ name }) => name)
   return {
     hosts: new Map(
@@ -35,13 +35,13 @@ const all = ['node1', 'node2', 'node3']
 const removed = (id: string) => ({ id, name: 'any' })
 
 test.each<[string, ObservedState, string]>([
-  ['one member of three', seen(all, three), 'c3'],
-  ['the leader of three', seen(all, three), 'a1'],
-  ['the dead member of three', seen(['node1', 'node2'], three), 'c3'],
-  ['one member of two', seen(all, [one, two]), 'a1'],
-  ['a learner beside one voter', seen(all, [one, learner]), 'b2'],
-  ['a member that was added, but never started', seen(all, [...three, neverStarted]), 'd4'],
-  ['a member that etcd no longer lists', seen(all, [one, two]), 'c3'],
+  ['one member of three', observed(all, three), 'c3'],
+  ['the leader of three', observed(all, three), 'a1'],
+  ['the dead member of three', observed(['node1', 'node2'], three), 'c3'],
+  ['one member of two', observed(all, [one, two]), 'a1'],
+  ['a learner beside one voter', observed(all, [one, learner]), 'b2'],
+  ['a member that was added, but never started', observed(all, [...three, neverStarted]), 'd4'],
+  ['a member that etcd no longer lists', observed(all, [one, two]), 'c3'],
 ])('%s may be removed', (_, now, id) => {
   expect(checkQuorumToRemove(of, removed(id), now)).toEqual([])
 })
@@ -49,14 +49,14 @@ test.each<[string, ObservedState, string]>([
 test.each<[string, ObservedState, string, string, RegExp]>([
   [
     'a healthy member of three, while another one is dead',
-    seen(['node1', 'node2'], three),
+    observed(['node1', 'node2'], three),
     'b2',
     'the others must have 2 healthy, 1 are (not healthy: node3)',
     /^or remove the dead member first: etcd-deploy member remove node3$/m,
   ],
   [
     'the last healthy voter',
-    seen(['node1'], three, stopped(of, 'x')),
+    observed(['node1'], three, stopped(of, 'x')),
     'a1',
     'the others must have 2 healthy, 0 are (not healthy: node2, node3)',
     // The advice is never `down`, which would end the cluster instead of removing one member.
@@ -64,14 +64,14 @@ test.each<[string, ObservedState, string, string, RegExp]>([
   ],
   [
     'the only member',
-    seen(['node1'], [one]),
+    observed(['node1'], [one]),
     'a1',
     '1 voter, the others must have 1 healthy, 0 are',
     /etcd-deploy down/,
   ],
   [
     'the only voter beside a learner',
-    seen(all, [one, learner]),
+    observed(all, [one, learner]),
     'a1',
     '1 voter, the others must have 1 healthy, 0 are',
     /promote a learner first/,
@@ -84,13 +84,13 @@ test.each<[string, ObservedState, string, string, RegExp]>([
 })
 
 test('does not suggest removing a dead member that could not be removed either', () => {
-  const [error] = errorsOf(checkQuorumToRemove(of, removed('a1'), seen(['node1'], three)))
+  const [error] = errorsOf(checkQuorumToRemove(of, removed('a1'), observed(['node1'], three)))
   expect(error?.next.join('\n')).not.toMatch(/member remove/)
 })
 
 test('removes no member without a member list, and counts the missing ones by the inventory', () => {
   const [error, ...more] = errorsOf(
-    checkQuorumToRemove(of, { name: 'node1', id: '' }, seen([], three, stopped(of, 'x'))),
+    checkQuorumToRemove(of, { name: 'node1', id: '' }, observed([], three, stopped(of, 'x'))),
   )
   expect(more).toEqual([])
   expect(error).toMatchObject({
@@ -103,6 +103,6 @@ test('removes no member without a member list, and counts the missing ones by th
 
 test('uses the name in the inventory if etcd has another one', () => {
   const renamed: Cluster = { ...of, nodes: of.nodes.map((node) => ({ ...node, name: node.name.replace('node', 'n') })) }
-  const [error] = errorsOf(checkQuorumToRemove(renamed, removed('a1'), seen(['node1'], [one])))
+  const [error] = errorsOf(checkQuorumToRemove(renamed, removed('a1'), observed(['node1'], [one])))
   expect(error?.message).toMatch(/cannot be removed/)
 })

@@ -23,12 +23,12 @@ function restart(name: string): Change<ObservedState> {
     takesDown: name,
     script,
     timeoutMs: 1,
-    predict: (seen) => seen,
+    predict: (observed) => observed,
   }
 }
 
 /** Healthy members, except the given ones. `members` is etcd's own list. */
-function seen(of: Cluster, others: Record<string, ObservedHost> = {}, members = memberEntries(of)): ObservedState {
+function observed(of: Cluster, others: Record<string, ObservedHost> = {}, members = memberEntries(of)): ObservedState {
   return {
     hosts: new Map(
       of.nodes.map(({ name }) => {
@@ -50,14 +50,14 @@ describe('a member may be stopped', () => {
     ['if it is down itself, even without quorum', 'node3', { node2: down('node2'), node3: down('node3') }],
     ['if its vote is unknown, but the others are a majority', 'node3', { node3: hung('node3') }],
   ])('%s', (_, name, others) => {
-    expect(guard(three, restart(name), seen(three, others))).toBeUndefined()
+    expect(guard(three, restart(name), observed(three, others))).toBeUndefined()
   })
 
   test('if it is a learner, which has no vote', () => {
     const members = memberEntries(three).map((member) => ({ ...member, isLearner: member.name === 'node3' }))
-    expect(guard(three, restart('node3'), seen(three, {}, members))).toBeUndefined()
+    expect(guard(three, restart('node3'), observed(three, {}, members))).toBeUndefined()
     // A learner cannot replace a voter in the count either.
-    expect(refusalOf(guard(three, restart('node1'), seen(three, {}, members)))).toMatchObject({ allowable: true })
+    expect(refusalOf(guard(three, restart('node1'), observed(three, {}, members)))).toMatchObject({ allowable: true })
   })
 })
 
@@ -82,7 +82,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
       'healthy 2 (not known: node3): without node1 1 would be left',
     ],
   ])('if %s, and no flag allows it', (_, name, others, arithmetic) => {
-    const refusal = refusalOf(guard(three, restart(name), seen(three, others)))
+    const refusal = refusalOf(guard(three, restart(name), observed(three, others)))
     expect(refusal).toMatchObject({
       allowable: false,
       error: {
@@ -97,7 +97,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
 
   test.each([1, 2])('a member of %i voters may be stopped only with --allow-downtime', (size) => {
     const of = ofSize(size)
-    expect(refusalOf(guard(of, restart('node1'), seen(of)))).toMatchObject({
+    expect(refusalOf(guard(of, restart('node1'), observed(of)))).toMatchObject({
       allowable: true,
       error: { exitCode: 3, next: ['allow the interruption with --allow-downtime'] },
     })
@@ -105,7 +105,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
 
   test('a member whose vote is unknown may be stopped only with --allow-downtime while another is down', () => {
     const others = { node2: down('node2'), node3: hung('node3') }
-    expect(refusalOf(guard(three, restart('node3'), seen(three, others)))).toMatchObject({
+    expect(refusalOf(guard(three, restart('node3'), observed(three, others)))).toMatchObject({
       allowable: true,
       error: { message: expect.stringContaining('is unknown') },
     })
@@ -113,7 +113,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
 
   test('if no member answers, the advice is to restart all together, as a single one could not connect again', () => {
     const others = { node1: hung('node1'), node2: hung('node2'), node3: hung('node3') }
-    expect(refusalOf(guard(three, restart('node3'), seen(three, others)))).toMatchObject({
+    expect(refusalOf(guard(three, restart('node3'), observed(three, others)))).toMatchObject({
       allowable: true,
       error: { next: expect.arrayContaining([expect.stringMatching(/etcd-deploy stop, then etcd-deploy up$/)]) },
     })
@@ -123,7 +123,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
     const strangers = ['node4', 'node5'].map((name): MemberEntry => {
       return { id: name, name, peerUrls: [`http://${name}:2380`], clientUrls: [], isLearner: false }
     })
-    expect(guard(three, restart('node1'), seen(three, {}, [...memberEntries(three), ...strangers]))).toMatchObject({
+    expect(guard(three, restart('node1'), observed(three, {}, [...memberEntries(three), ...strangers]))).toMatchObject({
       error: { answered: '5 voters, quorum 3, healthy 3 (not known: node4, node5): without node1 2 would be left' },
     })
   })
@@ -131,7 +131,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
 
 describe('while the alarm CORRUPT is active', () => {
   const alarmed = (text: string, others: Record<string, ObservedHost> = {}) =>
-    seen(three, {
+    observed(three, {
       ...Object.fromEntries(
         three.nodes.map(({ name }) => [name, host(three, name, { etcd: etcd(three, name, {}, { errors: [text] }) })]),
       ),
@@ -149,14 +149,14 @@ describe('while the alarm CORRUPT is active', () => {
     expect(refusalOf(guardWhileCorrupt(restart('node1'), alarmed('alarm:CORRUPT ')))).toMatchObject({
       allowable: false,
     })
-    expect(guardWhileCorrupt(restart('node1'), seen(three))).toBeUndefined()
+    expect(guardWhileCorrupt(restart('node1'), observed(three))).toBeUndefined()
   })
 
   test('a stop of the whole cluster is refused while a member is healthy', () => {
     const error = errorsOf(checkStopWhileCorrupt(alarmed('alarm:CORRUPT ')))[0]
     expect(error).toMatchObject({ exitCode: 3, answered: 'CORRUPT of no particular member' })
     expect(error?.next.join()).toContain('--allow-downtime')
-    expect(errorsOf(checkStopWhileCorrupt(seen(three)))[0]).toBeUndefined()
+    expect(errorsOf(checkStopWhileCorrupt(observed(three)))[0]).toBeUndefined()
     expect(errorsOf(checkStopWhileCorrupt(alarmed('memberID:161 alarm:NOSPACE ')))[0]).toBeUndefined()
   })
 

@@ -54,7 +54,7 @@ const edits: InventoryEdit[] = [
 ]
 const after = source.replace(`'10.0.0.2' }`, `'10.0.0.9', client: { port: 2479 } }`)
 
-async function edit(text: string, leadsTo?: (cluster: Cluster) => boolean, wanted = edits) {
+async function edit(text: string, leadsTo?: (cluster: Cluster) => boolean, desired = edits) {
   writeFileSync(file, text, { mode: 0o640 })
   const session = {
     cluster: await loadInventory(file, { connects: false }),
@@ -67,7 +67,7 @@ async function edit(text: string, leadsTo?: (cluster: Cluster) => boolean, wante
       },
     } as never,
   }
-  return (await editInventoryFile(session, wanted, leadsTo && { leadsTo })).kind
+  return (await editInventoryFile(session, desired, leadsTo && { leadsTo })).kind
 }
 
 const isThere = ({ nodes }: Cluster): boolean => nodes[1]?.peer.address === '10.0.0.9' && nodes[1].client.port === 2479

@@ -10,13 +10,13 @@ import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe
 
 const of = cluster()
 
-function seen(hosts: Record<string, ObservedHost> = {}): ObservedState {
+function observed(hosts: Record<string, ObservedHost> = {}): ObservedState {
   return { hosts: new Map(of.nodes.map(({ name }) => [name, hosts[name] ?? host(of, name)])) }
 }
 
 /** All members return this member list. */
 function listing(entries: ReturnType<typeof memberEntries>): ObservedState {
-  return seen(
+  return observed(
     Object.fromEntries(
       of.nodes.map(({ name }) => [name, host(of, name, { etcd: etcd(of, name, { members: entries }) })]),
     ),
@@ -28,7 +28,7 @@ function operation(name: string, args: OperationRecord['args']): OperationRecord
 }
 
 const all = memberEntries(of)
-const noList = seen(Object.fromEntries(of.nodes.map(({ name }) => [name, stopped(of, name)])))
+const noList = observed(Object.fromEntries(of.nodes.map(({ name }) => [name, stopped(of, name)])))
 const at = (address: string, port = 2379): Endpoints => ({
   peer: { address, port: 2380, listen: address },
   client: { address, port, listen: address, advertise: [address] },
@@ -49,7 +49,7 @@ const running = (version: string) => host(of, 'node1', { etcd: etcd(of, 'node1',
 const asNode3 = { ...all[2]!, id: 'dd' }
 
 test.each<[string, string, OperationRecord['args'], ObservedState, string]>([
-  ['the member is still in the list', 'member remove', { node: 'node3', id: 'c3' }, seen(), 'nothing'],
+  ['the member is still in the list', 'member remove', { node: 'node3', id: 'c3' }, observed(), 'nothing'],
   [
     'the member is no longer in the list',
     'member remove',
@@ -77,7 +77,7 @@ test.each<[string, string, OperationRecord['args'], ObservedState, string]>([
     'the old member is still in the list',
     'member replace',
     { node: 'node3', id: 'c3' },
-    seen({ node3: away }),
+    observed({ node3: away }),
     'nothing',
   ],
   [
@@ -87,7 +87,7 @@ test.each<[string, string, OperationRecord['args'], ObservedState, string]>([
     listing(all.slice(0, 2)),
     'changed',
   ],
-  ['etcd has the old address', 'change-ip', { moves: [move] }, seen(), 'nothing'],
+  ['etcd has the old address', 'change-ip', { moves: [move] }, observed(), 'nothing'],
   [
     'etcd has the new address',
     'change-ip',
@@ -99,35 +99,35 @@ test.each<[string, string, OperationRecord['args'], ObservedState, string]>([
     'the settings have the new address',
     'change-ip',
     { moves: [move] },
-    seen({ node3: host(of, 'node3', movedEnv) }),
+    observed({ node3: host(of, 'node3', movedEnv) }),
     'changed',
   ],
-  ['the host is unreachable', 'change-ip', { moves: [move] }, seen({ node3: away }), 'unknown'],
-  ['all members run the old release', 'upgrade', { from: '3.6.16', to: '3.7.3' }, seen(), 'nothing'],
+  ['the host is unreachable', 'change-ip', { moves: [move] }, observed({ node3: away }), 'unknown'],
+  ['all members run the old release', 'upgrade', { from: '3.6.16', to: '3.7.3' }, observed(), 'nothing'],
   [
     'one member runs the new release',
     'upgrade',
     { from: '3.6.16', to: '3.7.3' },
-    seen({ node1: running('3.7.3') }),
+    observed({ node1: running('3.7.3') }),
     'changed',
   ],
-  ['a host is unreachable', 'upgrade', { from: '3.6.16', to: '3.7.3' }, seen({ node3: away }), 'unknown'],
-  ['all members use http', 'tls enable', { mode: 'mutual' }, seen(), 'nothing'],
+  ['a host is unreachable', 'upgrade', { from: '3.6.16', to: '3.7.3' }, observed({ node3: away }), 'unknown'],
+  ['all members use http', 'tls enable', { mode: 'mutual' }, observed(), 'nothing'],
   [
     'the settings of one member have https',
     'tls enable',
     { mode: 'mutual' },
-    seen({ node1: host(of, 'node1', env('ETCD_LISTEN_CLIENT_URLS=http://a:2379,https://a:2379\n')) }),
+    observed({ node1: host(of, 'node1', env('ETCD_LISTEN_CLIENT_URLS=http://a:2379,https://a:2379\n')) }),
     'changed',
   ],
-  ['the operation cannot be cancelled', 'snapshot restore', {}, seen(), 'changed'],
+  ['the operation cannot be cancelled', 'snapshot restore', {}, observed(), 'changed'],
 ])('if %s, the progress of %s is reported', async (_, name, args, state, kind) => {
   expect((await progressOf(of, operation(name, args), state)).kind).toBe(kind)
 })
 
 test('a snapshot-count of 100 shows that the upgrade has restarted the member, unless the inventory sets it', async () => {
   const process = { executable: '', upS: 90, environment: { ETCD_SNAPSHOT_COUNT: '100' } }
-  const state = seen({ node1: host(of, 'node1', { process }) })
+  const state = observed({ node1: host(of, 'node1', { process }) })
   const upgrade = operation('upgrade', { from: '3.6.16', to: '3.7.3' })
   expect((await progressOf(of, upgrade, state)).kind).toBe('changed')
   expect((await progressOf(cluster({ settings: { 'snapshot-count': 100 } }), upgrade, state)).kind).toBe('nothing')
@@ -138,14 +138,14 @@ test('if an operation has changed something, the commands to finish it or to rol
     const progress = await progressOf(of, operation(name, args), state)
     return progress.kind === 'nothing' ? [] : progress.next
   }
-  expect(await next('member add', { node: 'node3' }, seen())).toEqual([
+  expect(await next('member add', { node: 'node3' }, observed())).toEqual([
     'finish it: etcd-deploy member add',
     'or remove it again: etcd-deploy member remove node3',
   ])
-  expect(await next('upgrade', { from: '3.6.16', to: '3.7.3' }, seen({ node1: running('3.7.3') }))).toContain(
+  expect(await next('upgrade', { from: '3.6.16', to: '3.7.3' }, observed({ node1: running('3.7.3') }))).toContain(
     'or roll back: etcd-deploy upgrade 3.6.16',
   )
-  expect(await next('change-ip', { moves: [move] }, seen({ node3: host(of, 'node3', movedEnv) }))).toContain(
+  expect(await next('change-ip', { moves: [move] }, observed({ node3: host(of, 'node3', movedEnv) }))).toContain(
     `or move back: etcd-deploy change-ip node3 ${node3.peer.address}`,
   )
 })

@@ -130,7 +130,7 @@ describe('the header', () => {
 })
 
 describe('the member for a snapshot', () => {
-  const chosen = (hosts: Parameters<typeof reading>[0]) => healthiest(three, reading(hosts).seen).node.name
+  const chosen = (hosts: Parameters<typeof reading>[0]) => healthiest(three, reading(hosts).observed).node.name
   const applied = (name: string, raftAppliedIndex: bigint) =>
     host(three, name, { etcd: etcd(three, name, {}, { raftAppliedIndex }) })
 
@@ -150,16 +150,16 @@ describe('the member for a snapshot', () => {
   test('is a member that answers if the cluster has no quorum', () => {
     const status = endpoint('node1', { leader: undefined })
     const alone = etcd(three, 'node1', { healthy: false, status, members: undefined })
-    const { seen } = reading({
+    const { observed } = reading({
       node1: host(three, 'node1', { etcd: alone }),
       node2: stopped(three, 'node2'),
       node3: stopped(three, 'node3'),
     })
-    expect(healthiest(three, seen)).toMatchObject({ node: { name: 'node1' }, mayLackWrites: true })
+    expect(healthiest(three, observed)).toMatchObject({ node: { name: 'node1' }, mayLackWrites: true })
   })
 
   test('does not exist if no member answers, and the error shows the arithmetic', () => {
-    const { seen } = reading(Object.fromEntries(three.nodes.map(({ name }) => [name, stopped(three, name)])))
-    expect(() => healthiest(three, seen)).toThrow(/quorum needs 2 of 3 members, 0 are healthy/)
+    const { observed } = reading(Object.fromEntries(three.nodes.map(({ name }) => [name, stopped(three, name)])))
+    expect(() => healthiest(three, observed)).toThrow(/quorum needs 2 of 3 members, 0 are healthy/)
   })
 })

@@ -13,8 +13,13 @@ const file: ObservedFile = { type: 'file', mode: 0o600, owner: 'root', group: 'r
 
 function removed(paths: string[], keepsSecrets: boolean): string[] {
   const on = host(of, 'node1', { files: new Map(paths.map((path) => [path, file])) })
-  const want = { cluster: of, formation: { kind: 'bootstrap', token: '' } as const, members: new Map(), keepsSecrets }
-  const changes = removeBackupTimer.next(want, { hosts: new Map([['node1', on]]) })
+  const desired = {
+    cluster: of,
+    formation: { kind: 'bootstrap', token: '' } as const,
+    members: new Map(),
+    keepsSecrets,
+  }
+  const changes = removeBackupTimer.next(desired, { hosts: new Map([['node1', on]]) })
   return changes
     .flatMap(({ script }) => script.args ?? [])
     .flatMap((arg) => arg.split(' '))

@@ -9,7 +9,7 @@ test.each([
   [7, ' up to revision 7'],
   [undefined, ''],
 ])('a cluster at revision 7 with the data of revision %s', (saved, text) => {
-  expect(revisionsText(saved, reading().seen)).toBe(text)
+  expect(revisionsText(saved, reading().observed)).toBe(text)
 })
 
 test.each([

@@ -14,7 +14,7 @@ import { reached, type ObservedState } from '../../../../../src/observe/state.ts
 import { initialCluster } from '../../../../../src/etcd/urls.ts'
 import { checkSameMembers } from '../../../../../src/features/backups/restore/situation.ts'
 import { cluster, host, stopped, unit } from '../../../observe/samples.ts'
-import { wanted } from '../../../desired/samples.ts'
+import { desiredState } from '../../../desired/samples.ts'
 import { errorsOf } from '../../../errors-of.ts'
 import { clusterOn } from '../../../../../src/inventory/paths/cluster-on.ts'
 
@@ -26,8 +26,8 @@ const restores = { file: '/backup.db', sizeBytes: 4096, sha256: 'ab'.repeat(32),
 const [stage] = playbook.stages
 
 test('every member gets the same snapshot before the first one starts', () => {
-  const want = { ...wanted(of, blank, { kind: 'bootstrap', token: 't' }), restores }
-  const waves = allWaves(stage!, want, blank)
+  const desired = { ...desiredState(of, blank, { kind: 'bootstrap', token: 't' }), restores }
+  const waves = allWaves(stage!, desired, blank)
   const whats = waves.map((wave) => wave.map(({ what }) => what))
   const restored = whats.findIndex((wave) => wave.some((what) => what.startsWith('restore the snapshot')))
   const started = whats.findIndex((wave) => wave.some((what) => what.startsWith('start the member')))
@@ -43,8 +43,8 @@ test('every member gets the same snapshot before the first one starts', () => {
 })
 
 test('a member of an existing cluster gets no data from a snapshot, even if its own is lost', () => {
-  const want = { ...wanted(of, blank, { kind: 'formed', token: 't', clusterId: 'cc' }), restores }
-  const planned = allWaves(stage!, want, blank).flat()
+  const desired = { ...desiredState(of, blank, { kind: 'formed', token: 't', clusterId: 'cc' }), restores }
+  const planned = allWaves(stage!, desired, blank).flat()
   expect(planned.filter(({ what }) => what.startsWith('restore'))).toEqual([])
 })
 

@@ -23,8 +23,8 @@ const issue = async (name: string, kind: LeafKind, days = 365): Promise<Certific
   return leaf.certificate
 }
 const newCa = { from: 'new', key: 'ecdsa-p256', subject: {}, notBefore, years: 10 } as const
-const shown = (seen: ObservedCertificate[] = []) =>
-  certificateEntries(store, seen).map(({ use, name, state, generation, mismatches }) => [
+const shown = (observed: ObservedCertificate[] = []) =>
+  certificateEntries(store, observed).map(({ use, name, state, generation, mismatches }) => [
     `${use} ${name}`.trim(),
     state,
     generation,
@@ -80,7 +80,7 @@ describe('certificates in pki/', () => {
 })
 
 describe('comparison of pki/, disks and served certificates', () => {
-  const seen = (
+  const observed = (
     where: 'disk' | 'served',
     use: ObservedCertificate['use'],
     certificate: Certificate,
@@ -95,8 +95,8 @@ describe('comparison of pki/, disks and served certificates', () => {
 
   test('equal certificates have no mismatch', async () => {
     const server = await issue('node1', 'server')
-    const hosts = ['node1', 'node2'].map((host) => seen('disk', 'CA', store.ca(), host))
-    expect(shown([...hosts, seen('disk', 'server', server), seen('served', 'server', server)])).toEqual([
+    const hosts = ['node1', 'node2'].map((host) => observed('disk', 'CA', store.ca(), host))
+    expect(shown([...hosts, observed('disk', 'server', server), observed('served', 'server', server)])).toEqual([
       ['CA 1', 'issuing', 1],
       ['server node1', 'current', 1],
     ])
@@ -105,7 +105,7 @@ describe('comparison of pki/, disks and served certificates', () => {
   test('an old certificate that a member serves from its disk is reported once', async () => {
     const old = await issue('node1', 'server')
     await issue('node1', 'server')
-    expect(shown([seen('disk', 'server', old), seen('served', 'server', old)])[1]).toEqual([
+    expect(shown([observed('disk', 'server', old), observed('served', 'server', old)])[1]).toEqual([
       'server node1',
       'current',
       1,
@@ -116,10 +116,10 @@ describe('comparison of pki/, disks and served certificates', () => {
   test('reports a member that serves another certificate than its disk has', async () => {
     const old = await issue('node1', 'server')
     const server = await issue('node1', 'server')
-    expect(shown([seen('disk', 'server', server), seen('served', 'server', old)])[1]?.slice(3)).toEqual([
+    expect(shown([observed('disk', 'server', server), observed('served', 'server', old)])[1]?.slice(3)).toEqual([
       `node1 serves the old serial ${old.serial}`,
     ])
-    expect(shown([seen('disk', 'server', old), seen('served', 'server', server)])[1]?.slice(3)).toEqual([
+    expect(shown([observed('disk', 'server', old), observed('served', 'server', server)])[1]?.slice(3)).toEqual([
       `the disk of node1 has the old serial ${old.serial}`,
       `node1 serves it, but has serial ${old.serial} on its disk`,
     ])
@@ -127,7 +127,7 @@ describe('comparison of pki/, disks and served certificates', () => {
 
   test('reports certificates that are not in pki/', async () => {
     const { certificate } = await sampleCa(1, { cluster: 'elsewhere' })
-    const entries = shown([seen('disk', 'CA', certificate), seen('served', 'peer', certificate)])
+    const entries = shown([observed('disk', 'CA', certificate), observed('served', 'peer', certificate)])
     expect(entries).toEqual([
       ['CA 1', 'issuing', 1, 'node1 does not trust it (peer-ca.crt)'],
       ['CA', 'unknown', undefined, 'node1 trusts it (peer-ca.crt), but it is not in pki/'],
@@ -138,7 +138,7 @@ describe('comparison of pki/, disks and served certificates', () => {
   test('reports hosts that trust other CAs than pki/', async () => {
     await store.beginCa(newCa)
     const both = [store.ca(1), store.ca(2)]
-    const hosts = [...both.map((ca) => seen('disk', 'CA', ca)), seen('disk', 'CA', store.ca(1), 'node2')]
+    const hosts = [...both.map((ca) => observed('disk', 'CA', ca)), observed('disk', 'CA', store.ca(1), 'node2')]
     expect(shown(hosts)).toEqual([
       ['CA 1', 'issuing', 1],
       ['CA 2', 'trusted', 2, 'node2 does not trust it (peer-ca.crt)'],
@@ -165,7 +165,7 @@ describe('comparison of pki/, disks and served certificates', () => {
       dueEntries(certificateEntries(store, seenOn), days, new Date()).map(({ use, name }) => `${use} ${name}`)
     expect(due([], 10)).toEqual([])
     expect(due([], 30)).toEqual(['client app'])
-    expect(due([seen('served', 'server', old)], 10)).toEqual(['server node1'])
+    expect(due([observed('served', 'server', old)], 10)).toEqual(['server node1'])
     expect(due([], 36_500)).toEqual(['CA 1', 'server node1', 'client app'])
   })
 })

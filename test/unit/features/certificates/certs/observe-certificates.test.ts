@@ -51,8 +51,8 @@ describe('certificates on hosts', () => {
       [at.adminCert]: admin.pem,
     }
     const hosts = new Map([['node1', withFiles('node1', texts)]])
-    const { seen } = observedCertificates(secured, { hosts }, new Map([['node1', served(server, peer)]]))
-    const entries = certificateEntries(store, seen)
+    const { seen: observed } = observedCertificates(secured, { hosts }, new Map([['node1', served(server, peer)]]))
+    const entries = certificateEntries(store, observed)
     expect(entries.map((entry) => [entry.use, entry.name, entry.seen.length, entry.mismatches])).toEqual([
       ['CA', '1', 3, []],
       ['server', 'node1', 2, []],
@@ -66,9 +66,9 @@ describe('certificates on hosts', () => {
     const hosts = new Map([
       ['node1', withFiles('node1', { [at.clientCa]: bundleOf(store.trust().client), [at.peerCa]: store.ca(1).pem })],
     ])
-    const { seen } = observedCertificates(secured, { hosts }, new Map())
+    const { seen: observed } = observedCertificates(secured, { hosts }, new Map())
     expect(
-      certificateEntries(store, seen).flatMap(({ name, mismatches }) => mismatches.map((line) => [name, line])),
+      certificateEntries(store, observed).flatMap(({ name, mismatches }) => mismatches.map((line) => [name, line])),
     ).toEqual([['2', 'node1 does not trust it (peer-ca.crt)']])
   })
 
@@ -95,8 +95,8 @@ describe('certificates on hosts', () => {
       ['node1', withFiles('node1', { [at.serverCert]: server.pem })],
       ['node2', withFiles('node2', { [at.serverCert]: old.pem })],
     ])
-    const { seen } = observedCertificates(shared, { hosts }, new Map())
-    expect(certificateEntries(store, seen)[1]).toMatchObject({
+    const { seen: observed } = observedCertificates(shared, { hosts }, new Map())
+    expect(certificateEntries(store, observed)[1]).toMatchObject({
       name: '@members',
       inPki: server,
       mismatches: [`the disk of node2 has the old serial ${old.serial}`],

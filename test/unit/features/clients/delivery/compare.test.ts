@@ -12,21 +12,21 @@ import { leafRequest, sampleCa } from '../../../pki/samples.ts'
 const empty: ObservedDelivery = { files: new Map(), reloaded: undefined }
 const reloadWith = ['true']
 
-function readings(clients: Record<string, object>, seen = empty) {
+function readings(clients: Record<string, object>, observed = empty) {
   const all = Object.entries(clients).map(([cn, keys]) => [
     cn,
     { cn, deliver: { to: ['db1'], directory: '/d', ...keys } },
   ])
   const { deliveries = [] } = resolved(minimal({ tls: { clients: Object.fromEntries(all) } }))
-  return deliveries.map((delivery) => ({ delivery, seen }))
+  return deliveries.map((delivery) => ({ delivery, observed }))
 }
 
 /** Compares a machine that has the right files, except for `edit` of one file. */
 async function compared(keys: object, name: string, edit: Partial<DeliveredFile>, reissued: string[] = []) {
   const store = await madePki(site())
   await store.issue([{ ...leafRequest({ kind: 'client' }), name: 'app' }])
-  const wanted = compareDeliveries(readings({ app: {} }), store).changes[0]?.script.files ?? []
-  const files = wanted.map(({ path, content: { sha256 }, mode, owner }): [string, DeliveredFile] => [
+  const desired = compareDeliveries(readings({ app: {} }), store).changes[0]?.script.files ?? []
+  const files = desired.map(({ path, content: { sha256 }, mode, owner }): [string, DeliveredFile] => [
     path.slice('/d/'.length),
     { sha256, mode, owner, uid: '0', certificates: [store.ca()], ...(path.endsWith(name) && edit) },
   ])
@@ -56,8 +56,8 @@ test.each([
     path.slice('/d/'.length),
     { sha256, mode, owner, uid: '0', certificates: [] },
   ])
-  const seen = { files: new Map(delivered), reloaded: args[3], reloadedWith: isRecorded ? args[4] : undefined }
-  const plan = compareDeliveries(readings({ app: { reloadWith: words } }, seen), store)
+  const observed = { files: new Map(delivered), reloaded: args[3], reloadedWith: isRecorded ? args[4] : undefined }
+  const plan = compareDeliveries(readings({ app: { reloadWith: words } }, observed), store)
   expect([plan.changes.map(({ why }) => why), plan.unrecorded.length]).toEqual([reasons, unrecorded])
 })
 

@@ -43,8 +43,8 @@ beforeEach(async () => {
 })
 
 function changesOf(on: ReachedHost, purge: boolean) {
-  const want: DesiredState = { cluster: of, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
-  return archiveData({ purge }).next(want, { hosts: new Map([['node1', on]]) })
+  const desired: DesiredState = { cluster: of, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
+  return archiveData({ purge }).next(desired, { hosts: new Map([['node1', on]]) })
 }
 
 const withData = (): ReachedHost => ({
@@ -99,8 +99,8 @@ describe.skipIf(process.platform !== 'linux')('removeFiles', () => {
       [at.stateDir, observedFolder],
       [at.wrapper, { ...observedFolder, type: 'file' as const, text: managedHeader(placed) }],
     ])
-    const want: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
-    const [change = expect.fail()] = removeFiles.next(want, {
+    const desired: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
+    const [change = expect.fail()] = removeFiles.next(desired, {
       hosts: new Map([['node1', { ...stopped(placed, 'node1'), files }]]),
     })
     const args = change.script.args?.map((path) => join(root, path)) ?? []
@@ -136,13 +136,15 @@ describe.skipIf(process.platform !== 'linux')('removeFiles', () => {
 test('removeFiles keeps binaries of another cluster, and needs no change for them', () => {
   const placed = cluster()
   const at = layoutOf(placed)
-  const want: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
+  const desired: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
   const sums = (owner: string): [string, ObservedFile] => [
     at.binarySums,
     { ...observedFolder, type: 'file', text: `# Managed by etcd-deploy for cluster ${owner}; x\n# etcd 3.6.16\n` },
   ]
   const removal = (...files: [string, ObservedFile][]) =>
-    removeFiles.next(want, { hosts: new Map([['node1', { ...stopped(placed, 'node1'), files: new Map(files) }]]) })[0]
+    removeFiles.next(desired, {
+      hosts: new Map([['node1', { ...stopped(placed, 'node1'), files: new Map(files) }]]),
+    })[0]
   expect(removal(sums('events'))).toBeUndefined()
   expect(removal(sums('events'), [at.stateDir, observedFolder])?.script.args).not.toContain(at.binarySums)
   expect(removal(sums(placed.name))?.script.args).toContain(at.binarySums)
@@ -151,14 +153,14 @@ test('removeFiles keeps binaries of another cluster, and needs no change for the
 test('removeFiles keeps an etcdctl that another program has installed in place of the wrapper', () => {
   const placed = cluster()
   const at = layoutOf(placed)
-  const want: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
+  const desired: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
   const removal = (text: string) => {
     const wrapper = { ...observedFolder, type: 'file' as const, text }
     const files = new Map([
       [at.stateDir, observedFolder],
       [at.wrapper, wrapper],
     ])
-    return removeFiles.next(want, { hosts: new Map([['node1', { ...stopped(placed, 'node1'), files }]]) })[0]
+    return removeFiles.next(desired, { hosts: new Map([['node1', { ...stopped(placed, 'node1'), files }]]) })[0]
   }
   expect(removal('#!/bin/sh\n')?.script.args).not.toContain(at.wrapper)
   expect(removal(`# Managed by etcd-deploy for cluster ${placed.name}; x\n`)?.script.args).toContain(at.wrapper)
@@ -166,11 +168,11 @@ test('removeFiles keeps an etcdctl that another program has installed in place o
 
 test('disableMember changes only members that run or would start at the next boot', () => {
   const unitFile = new Map([[layoutOf(of).unit, { ...observedFolder, type: 'file' as const }]])
-  const want: DesiredState = { cluster: of, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
+  const desired: DesiredState = { cluster: of, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
   const hosts = new Map([
     ['node1', host(of, 'node1', { files: unitFile })],
     ['node2', { ...stopped(of, 'node2'), files: unitFile }],
     ['node3', { ...stopped(of, 'node3', { enabled: false }), files: unitFile }],
   ])
-  expect(disableMember.next(want, { hosts }).map((change) => change.host)).toEqual(['node1', 'node2'])
+  expect(disableMember.next(desired, { hosts }).map((change) => change.host)).toEqual(['node1', 'node2'])
 })

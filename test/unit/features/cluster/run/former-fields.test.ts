@@ -15,6 +15,12 @@ test('converts the field names of the first release', () => {
   expect(playbookProblems(read)).toEqual([])
 })
 
+test('converts the field `want` of a stage', () => {
+  const read = withCurrentFields({ name: 'old', stages: [{ ...playbookOf({}).stages[0], want: next }] })
+  expect(read).toMatchObject({ stages: [{ desired: next }] })
+  expect(playbookProblems(read)).toEqual([])
+})
+
 test.each([[playbookOf({ probe })], [undefined], [{ stages: 'none' }], [{ stages: [undefined, { steps: 3 }] }]])(
   '%#: returns other values unchanged',
   (exported) => {

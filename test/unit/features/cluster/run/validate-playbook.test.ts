@@ -40,7 +40,7 @@ test.each<[unknown, string[]]>([
     { ...playbook, stages: [stage, { ...stage, steps: [step, { name: 'b', nxt: step.next }] }] },
     [
       'stages[1].steps[1].nxt: unknown; did you mean next?',
-      'stages[1].steps[1].next: must be a function (want, seen) => changes',
+      'stages[1].steps[1].next: must be a function (desired, observed) => changes',
     ],
   ],
   [
