@@ -15,7 +15,7 @@ export interface RecorderOptions extends Clients {
   writers?: number
   /** The number of readers on each endpoint. Each makes about 40 reads a second at the rate 1. The default is 1. */
   readers?: number
-  /** A factor for the number of operations a second. The default is 0.2: with 1, the load and etcd need a whole processor. */
+  /** A factor for the number of operations a second. The default is 0.1: with 1, the load and etcd need a whole processor. */
   rate?: number
   seed?: number
   /** All operations are written to this file at the end, as one JSON object a line. */
@@ -56,7 +56,7 @@ export type FromRecorder =
  * of the test would delay it, which would look like a gap. It ends with the test process.
  */
 export async function startRecorder(options: RecorderOptions): Promise<Recorder> {
-  const { writers = 4, readers = 1, rate = 0.2, seed = testSeed(), ...rest } = options
+  const { writers = 4, readers = 1, rate = 0.1, seed = testSeed(), ...rest } = options
   const timeouts = { firstWriteMs: 15_000, writeMs: 5000, hashMs: 10_000, ...options.timeouts }
   const child = fork(fileURLToPath(import.meta.resolve('./recorder-process.ts')), { execArgv: [] })
   const ended = new Promise<FromRecorder & { type: 'report' | 'failed' }>((resolve) => {
