@@ -9,7 +9,7 @@ import { newCluster } from '../support/new-cluster.ts'
 import { changeRelease, versionOn } from '../support/releases.ts'
 import { expectDone, notesOf, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { isReleaseRun } from '../support/tier.ts'
+import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let server: ReleaseServer
@@ -27,7 +27,7 @@ afterAll(async () => {
 })
 
 describe('a serving cluster goes from release to release', { timeout: 400_000 }, () => {
-  if (isReleaseRun) test('the upgrade from 3.4 to 3.5 works', () => expectUpgraded('3.5.16'))
+  test.each(cases([], ['3.5.16']))('the upgrade from 3.4 to %s works', (release) => expectUpgraded(release))
 
   test('a member that does not start is rolled back to its previous binaries, and the upgrade can be cancelled', async () => {
     site.edit({ version: '3.5.30', settings: { 'log-outputs': '/nonexistent/etcd.log' } })
