@@ -1,7 +1,7 @@
 import { labCommand, labs } from './lab.ts'
 import type { FileResult } from './reporter.ts'
 import { runFiles, type Outcome } from './schedule.ts'
-import { countsText, total } from './stage.ts'
+import { countsText, markOf, total } from './stage.ts'
 import { runProject } from './vitest.ts'
 
 export interface LabRun {
@@ -29,7 +29,7 @@ export async function runLabFiles(files: readonly string[], { env, untilMs, onPa
     const signal = isRepetition ? lastChance : timeIsUp
     if (isRepetition) {
       console.log(`${file} runs again, alone and on new hosts`)
-      await labCommand(lab, ['reset']).catch((error: Error) => console.log(error.message))
+      await reset(lab)
     }
     if (signal.aborted) return undefined
     const begun = performance.now()
@@ -40,12 +40,17 @@ export async function runLabFiles(files: readonly string[], { env, untilMs, onPa
       print: (text) => (output += text),
       signal,
     })
-    if (signal.aborted) return undefined
+    if (signal.aborted) {
+      console.log(`${output}\n– ${file} was ended, as the time is up`)
+      return undefined
+    }
     const seconds = (performance.now() - begun) / 1000
     const result = { file, seconds, ...total(parts), tests: parts.flatMap(({ tests }) => tests) }
     if (result.failed > 0) console.log(output)
     else onPassed?.(file)
-    console.log(`${result.failed > 0 ? '✗' : '✓'} ${seconds.toFixed(0).padStart(4)} s  ${file}: ${countsText(result)}`)
+    console.log(`${markOf(result)} ${seconds.toFixed(0).padStart(4)} s  ${file}: ${countsText(result)}`)
+    // A failed test may have left hosts frozen or cut off, which would fail the next file too.
+    if (result.failed > 0) await reset(lab)
     return result
   }
 
@@ -55,6 +60,10 @@ export async function runLabFiles(files: readonly string[], { env, untilMs, onPa
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
   }
+}
+
+function reset(lab: number): Promise<void> {
+  return labCommand(lab, ['reset']).catch((error: Error) => console.log(error.message))
 }
 
 function timeoutAt(timeMs: number): AbortSignal {

@@ -19,6 +19,12 @@ export async function shellScripts(changed?: readonly string[]): Promise<string[
   )
 }
 
+/** Returns the directories of the files that these scripts source, and that source further ones. */
+export function foldersOfNested(scripts: readonly string[]): string[] {
+  const nested = scripts.flatMap(sourcedBy).filter((path) => sourcedBy(path).length > 0)
+  return nested.length === 0 ? [] : [...new Set([...nested.map(dirname), ...foldersOfNested(nested)])]
+}
+
 function sourcedBy(path: string): string[] {
   const lines = readFileSync(path, 'utf8').matchAll(/^ *\. (\.\S+\.sh)$/gm)
   return [...lines].map(([, sourced = '']) => join(dirname(path), sourced))

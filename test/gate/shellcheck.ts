@@ -3,6 +3,7 @@ import { join, normalize } from 'node:path'
 import { run, type Ran } from '../lab/process.ts'
 import { unpackedPackages } from '../lab/releases/unpacked.ts'
 import { architecture } from '../lab/releases/versions.ts'
+import { foldersOfNested } from './shell-scripts.ts'
 
 /**
  * Checks scripts together with the files that they source, because these share variables. Returns the reason if shellcheck is not
@@ -11,7 +12,10 @@ import { architecture } from '../lab/releases/versions.ts'
 export async function shellcheck(scripts: readonly string[]): Promise<Ran | { reason: string }> {
   const found = await findProgram()
   if ('reason' in found) return found
-  const ended = await run(found.program, ['--check-sourced', '--format=gcc', ...scripts], { env: found.env })
+  // shellcheck looks for a file that a sourced file sources only beside the first script.
+  const path = ['SCRIPTDIR', ...foldersOfNested(scripts)].join(':')
+  const args = ['--check-sourced', '--format=gcc', `--source-path=${path}`, ...scripts]
+  const ended = await run(found.program, args, { env: found.env })
   return { ...ended, stdout: onceEach(ended.stdout) }
 }
 

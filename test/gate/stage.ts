@@ -22,8 +22,11 @@ export async function stage(name: string, work: () => Promise<Counts>): Promise<
 }
 
 export function stageLine({ name, seconds, ...counts }: Stage): string {
-  const mark = counts.failed > 0 ? '✗' : counts.passed > 0 ? '✓' : '–'
-  return `${mark} ${name.padEnd(18)} ${seconds.toFixed(1).padStart(6)} s   ${countsText(counts)}`
+  return `${markOf(counts)} ${name.padEnd(18)} ${seconds.toFixed(1).padStart(6)} s   ${countsText(counts)}`
+}
+
+export function markOf({ passed, failed }: Counts): string {
+  return failed > 0 ? '✗' : passed > 0 ? '✓' : '–'
 }
 
 /** Mentions skipped tests only if there are any. */
