@@ -17,14 +17,15 @@ export async function copyPackages(host: NodeName, names: readonly string[]): Pr
   return readdirSync(folder).map((name) => join(onHost, name))
 }
 
-let downloads: Promise<string> | undefined
+const downloads = new Map<string, Promise<string>>()
 
 async function downloaded(names: readonly string[]): Promise<string> {
   const place = join(cache, 'packages', names.join('+'))
   if (existsSync(place)) return place
   // All hosts ask at the same time.
-  downloads ??= download(place, names).finally(() => (downloads = undefined))
-  return downloads
+  const running = downloads.get(place) ?? download(place, names).finally(() => downloads.delete(place))
+  downloads.set(place, running)
+  return running
 }
 
 async function download(place: string, names: readonly string[]): Promise<string> {
@@ -39,7 +40,10 @@ async function download(place: string, names: readonly string[]): Promise<string
     await mustRun('apt-get', [...apt, 'update'], { timeoutMs: 180_000 })
     const wanted = names.map((name) => `${name}:${architecture}`)
     await mustRun('apt-get', [...apt, 'download', ...wanted], { cwd: files, timeoutMs: 180_000 })
-    await rename(files, place)
+    // Another lab may have downloaded the same meanwhile.
+    await rename(files, place).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error
+    })
     return place
   } finally {
     await rm(folder, { recursive: true, force: true })
