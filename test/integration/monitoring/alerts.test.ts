@@ -11,9 +11,9 @@ test(
   { timeout: 480_000 },
   async ({ skip }) => {
     const backup = { every: '6h', test: '7d', copyWith: ['true', '{file}'], keep: { last: 1, daily: 0, weekly: 0 } }
-    const { site, cron, publish, query, panels, expectOnly, expectAlerts } = await watchedCluster(skip, {
+    const { site, cron, publish, query, panels, alerts, expectOnly, expectAlerts } = await watchedCluster(skip, {
       backup,
-      settings: { 'quota-backend-bytes': '160MiB' },
+      settings: { 'quota-backend-bytes': '128MiB' },
     })
     await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl stop etcd-backup.timer')))
     await expectAlerts(['etcdBackupNotTested'])
@@ -49,13 +49,18 @@ test(
     await hostOutput('node1', `test ! -e ${file}`)
     await expectDone(site.run('rotate-certs --yes'))
     await cron()
-    await expectOnly(...hosts.map((host) => `etcdCertificateExpiring ${host}`))
+    // The rules are still those of the inventory with backups.
+    const expectOfCron = (...names: string[]) =>
+      expect
+        .poll(async () => (await alerts()).filter((name) => /Backup|Certificate|Status/.test(name)), patiently)
+        .toEqual(['etcdBackupMetricsMissing', ...names])
+    await expectOfCron(...hosts.map((host) => `etcdCertificateExpiring ${host}`))
     expect(await query('{__name__=~".*expiry.*", use="client app"}')).toMatchObject([{ member: 'node2' }])
     await hostOutput('node2', 'rm /etc/app/tls/app.crt')
     await cron()
     await expectAlerts(['etcdCertificateNotDelivered node2'])
     await publish('etcd', '')
-    await expectOnly('etcdStatusMetricsMissing')
+    await expectOfCron('etcdStatusMetricsMissing')
 
     const post = await gatewayOf(site)
     const value = Buffer.alloc(2 ** 20).toString('base64')
