@@ -13,7 +13,7 @@ if (isReleaseRun) beforeAll(async () => void (await kubeadmProgram()), 1_800_000
 testAdoptions(
   cases<Adoption>(
     [
-      { kind: 'kubespray', members: 1, later: afterKubespray },
+      { kind: 'kubespray', members: 1, isReverted: true, later: afterKubespray },
       { kind: 'debian', members: 1, isReverted: true, later: afterDebian },
       { kind: 'kubespray-events', members: 1, flags: ['--port', '2383', '--cluster', 'events'] },
       // All members have the same name.

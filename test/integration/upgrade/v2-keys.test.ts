@@ -31,13 +31,14 @@ const change = (code: number, command: string): Promise<Run> => run(code, comman
 
 describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () => {
   beforeAll(async () => {
+    await oneRelease('3.5.35')
     server = await startReleaseServer()
     site = await newCluster(hosts, {
       version: '3.3.25',
       backup: { every: '6h' },
       binaries: { mirror: server.mirror },
     })
-  }, 300_000)
+  }, 600_000)
   afterAll(async () => {
     site.remove()
     await server.close()
@@ -73,7 +74,6 @@ describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () =>
   })
 
   test('keys that are only in the log refuse the upgrade to 3.6, and the advice works', async () => {
-    await oneRelease('3.5.35')
     await change(0, 'upgrade 3.5.35')
     expect(problemText(await change(2, 'upgrade 3.6.16'))).toContain('enable-v2')
     await withV2(false)
