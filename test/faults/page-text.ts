@@ -27,7 +27,7 @@ In the end, all of this must hold:
 
 Each operation is killed (\`kill -9\`), started again, and killed at the next moment that was not hit yet, until it finishes. The moments
 are: while a change runs on a host, just after it, and the steps that save a snapshot or write the record or the inventory.
-One kill also interrupts the changes that run on other hosts at that time. \`check\` and \`backup now\` are killed once, while
+A change that several hosts make in parallel counts once. \`check\` and \`backup now\` are killed once, while
 a host works for them. Operations that form, replace or remove a cluster, or repair a damaged one, run without clients.
 
 Each other fault hits a few operations once: \`Ctrl-C\` on the controller, the others on a host. \`npm run test:release\` tries each fault

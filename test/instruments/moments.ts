@@ -13,11 +13,15 @@ export interface Hit {
  */
 export function newMoments({ moments, byReason }: Hit): (event: RunEvent) => string | undefined {
   let stage = ''
+  let wave: readonly { what: string }[] = []
   const changes = new Map<string, string>()
   const nameOf = (event: RunEvent): string | undefined => {
     if (event.type === 'stage-begin') stage = event.stage
+    if (event.type === 'wave') wave = event.changes
     if (event.type === 'change-begin') {
-      const change = [stage, event.host, event.what.replaceAll(time, 'TIME'), ...(byReason ? [event.why] : [])]
+      // One kill interrupts all hosts that make this change in parallel.
+      const host = wave.filter(({ what }) => what === event.what).length > 1 ? 'several hosts' : event.host
+      const change = [stage, host, event.what.replaceAll(time, 'TIME'), ...(byReason ? [event.why] : [])]
       changes.set(event.id, change.join(' · '))
       return `during ${changes.get(event.id)}`
     }

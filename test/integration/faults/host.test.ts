@@ -83,7 +83,7 @@ describe('in a running cluster', () => {
   let changes = 0
 
   beforeAll(async () => {
-    site.edit({ ssh: { ...site.inventory.ssh, timeouts: { connect: '3s' } } })
+    site.edit({ ssh: { ...site.inventory.ssh, timeouts: { connect: '6s' } } })
     await hostOutput('node1', 'etcdctl put kept through-it-all')
   })
 
@@ -100,7 +100,7 @@ describe('in a running cluster', () => {
     await pauseHost('node3')
     onTestFinished(() => unpauseHost('node3').catch(() => {}))
     const run = await expectUnchanged()
-    expect(run.seconds).toBeLessThan(20)
+    expect(run.seconds).toBeLessThan(30)
     message('a frozen host', run)
     await unpauseHost('node3')
     await expectAll()

@@ -51,6 +51,15 @@ test('a command that starts from the beginning each time is killed once at each 
   ])
 })
 
+test('a change that several hosts make in parallel counts once', async () => {
+  const changes = ['a', 'b'].map((host) => ({ id: host, host, what: 'install', why: '' }))
+  const wave: RunEvent = { type: 'wave', number: 1, changes }
+  expect(await chainOf(() => stage('one', [wave], change('a', 'install'), change('b', 'install')))).toEqual([
+    'during one · several hosts · install',
+    'after one · several hosts · install',
+  ])
+})
+
 test('the time in the name of a change does not make it a new one', async () => {
   let second = 10
   expect(await chainOf(() => change('a', `copy to member.2026-01-02T03-04-${++second}Z`))).toHaveLength(2)
