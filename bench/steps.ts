@@ -1,9 +1,11 @@
 import { mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
+import { allFeatures } from '../src/features/all.ts'
 import type { FilePut, Host, Script } from '../src/host/host.ts'
 import { loadInventory } from '../src/inventory/load.ts'
 import type { Cluster } from '../src/inventory/model.ts'
 import { etcdProbe, hostProbe } from '../src/observe/probe/host.ts'
+import { useFeatures } from '../src/session/feature.ts'
 import { labReset, nodes } from '../test/lab/lab.ts'
 import { logIn } from './log-in.ts'
 import { measure } from './measure.ts'
@@ -13,6 +15,9 @@ import { inventoryName, makeSite } from './site.ts'
 import type { Bench } from './situation.ts'
 import { ownCommand } from './tools.ts'
 import { openWays } from './ways.ts'
+
+// The probe of a host also reads the files of features.
+useFeatures(allFeatures)
 
 /** The seconds of single steps, which overlap in a real run. Each runs alone, as one command on all three hosts at once. */
 export interface Steps {

@@ -37,7 +37,7 @@ interface Link {
   path: string
 }
 
-let used: readonly FeatureFiles[] = []
+let used: readonly FeatureFiles[] | undefined
 
 /** `useFeatures` calls this, as the probes are below the session. */
 export function useFeatureFiles(all: readonly FeatureFiles[]): void {
@@ -45,6 +45,7 @@ export function useFeatureFiles(all: readonly FeatureFiles[]): void {
 }
 
 export function featureFiles(): readonly FeatureFiles[] {
+  if (used === undefined) throw new Error('useFeatures was not called')
   return used
 }
 

@@ -1,3 +1,4 @@
+import { shellFile } from '../base/shell-file.ts'
 import type { NodeName } from '../inventory/model.ts'
 import { differing, putFiles, type DesiredFile } from '../desired/file.ts'
 import { hasWholeMember } from '../observe/member-data.ts'
@@ -33,10 +34,7 @@ export const configuration: EtcdStep = {
   },
 }
 
-/** `systemctl enable` also reloads systemd, so no `daemon-reload` is needed. */
-const enableText = 'systemctl enable "$1.service" 2>&1'
-/** systemd finds a new unit without a reload, which would take a fifth of a second of processor time or more. */
-const enableNewText = 'systemctl enable --no-reload "$1.service" 2>&1'
+const loadUnit = shellFile(import.meta.url, './load-unit.sh')
 
 function writeChange(
   observed: ObservedState,
@@ -47,13 +45,13 @@ function writeChange(
 ): EtcdChange {
   const change = putFiles(observed, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
   const isNew = !on.unit.loaded && wrong.some(({ path }) => path.endsWith('.service') && !on.files.has(path))
-  const enable = isNew ? enableNewText : enableText
+  const enable = isNew ? 'enable-new' : 'enable'
   return {
     ...change,
     script: {
       ...change.script,
-      text: `install_files; ${on.unit.enabled || mustStayDisabled ? 'systemctl daemon-reload' : enable}`,
-      args: [service],
+      text: 'install_files\n' + loadUnit,
+      args: [service, on.unit.enabled || mustStayDisabled ? 'reload' : enable],
     },
     predict: (before) =>
       withHost(change.predict(before), host, (now) => ({
@@ -66,7 +64,7 @@ function enableChange(host: NodeName, { unit }: ReachedHost, service: string): E
   return hostChange(host, {
     what: unit.enabled ? `reload ${service}.service` : `enable ${service}.service`,
     why: unit.enabled ? 'systemd still uses the previous unit file' : 'the member would not start at boot',
-    script: { text: unit.enabled ? 'systemctl daemon-reload' : enableText, args: [service] },
+    script: { text: loadUnit, args: [service, unit.enabled ? 'reload' : 'enable'] },
     timeoutMs: 60_000,
     after: (now) => ({ unit: loadedAndEnabled(now.unit) }),
   })

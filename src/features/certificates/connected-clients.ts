@@ -33,7 +33,7 @@ export async function connectedClients({
   )
 }
 
-const clientsScript = shellFile(import.meta.url, '../../observe/network/list-clients.sh')
+const clientsScript = shellFile(import.meta.url, './list-clients.sh')
 
 function outputOf(reading: HostReading): string | undefined {
   if (reading.kind !== 'read') return undefined

@@ -50,7 +50,7 @@ function removeStaged(cluster: Cluster): HostChange {
   return {
     what: 'remove unneeded staged binaries',
     why: `etcd ${cluster.version} is already installed`,
-    script: { text: 'rm -rf -- "$1"', args: [layoutOf(cluster).nextDir] },
+    script: { text: removeNext, args: [layoutOf(cluster).nextDir] },
     timeoutMs: 60_000,
     after: nowWaiting(undefined),
   }
@@ -74,3 +74,4 @@ function nowWaiting(waiting: string | undefined): HostChange['after'] {
 
 const takeNext = shellFile(import.meta.url, './take-waiting.sh')
 const pushNext = shellFile(import.meta.url, './push-next.sh')
+const removeNext = shellFile(import.meta.url, './remove-next.sh')

@@ -1,7 +1,7 @@
 # Prints the state of the disk and of the two units, then the description of each backup. Arguments: the directory of the backups, those of the
 # data and of the log, the name of the service.
 
-# shellcheck disable=SC2034 # backup-space.sh uses them
+# shellcheck disable=SC2034 # space.sh uses them
 directory=$1 data=$2 wal=$3 service=$4
 . ../../../observe/disk/existing-part.sh
 . ../job/space.sh

@@ -1,6 +1,6 @@
 # Runs `copyWith`. `copy_paths` are the absolute paths in its words.
 
-# shellcheck disable=SC2034,SC2154 # The settings file and backup-catalog.sh set and use variables
+# shellcheck disable=SC2034,SC2154 # The settings file and catalog.sh set and use variables
 # Also copies those that an earlier run could not copy. Begins with the newest, because the first failure ends it. A suspect backup is not
 # copied, because its copy would have no mark.
 copy_all() { # directory of one cluster

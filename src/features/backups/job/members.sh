@@ -1,6 +1,6 @@
 # Chooses the member from which the job saves, and compares its data with that of another one. A member is a word `name=URL`.
 
-# shellcheck disable=SC2034,SC2154 # The settings file and backup-job.sh set and use variables
+# shellcheck disable=SC2034,SC2154 # The settings file and job.sh set and use variables
 if [ "$ca" ]; then
   export ETCDCTL_CACERT="$ca"
   # If the CA allows no certificate for a loopback address, the CA bundle begins with the address to dial (see use-member.sh).

@@ -1,6 +1,6 @@
 # Writes the times of the backups of one cluster on this host for the textfile collector of node_exporter, if its directory exists.
 
-# shellcheck disable=SC2154 # The settings file and backup-catalog.sh set the variables
+# shellcheck disable=SC2154 # The settings file and catalog.sh set the variables
 write_metrics() { # directory of one cluster, which need not exist
   [ "${metrics:-}" ] && [ -d "${metrics%/*}" ] || return 0
   read_clock

@@ -1,6 +1,6 @@
 # Removes backups: those that `keep` does not ask for, and then the oldest if the disk is too small.
 
-# shellcheck disable=SC2154 # The settings file and backup-catalog.sh set the variables
+# shellcheck disable=SC2154 # The settings file and catalog.sh set the variables
 remove() { rm -f -- "$1.db" "$1.info"; echo "removed ${1##*/}.db${2:-}"; }
 
 # Keeps the last ones, and the newest of each day and week. Suspect backups and those with a future date take the place of no other.

@@ -1,6 +1,6 @@
 # An etcd that only the test uses. Its files are in `work`.
 
-# shellcheck disable=SC2034,SC2154 # The settings file and backup-test.sh set and use variables
+# shellcheck disable=SC2034,SC2154 # The settings file and test.sh set and use variables
 . ../../../desired/free-port.sh
 peer=http://127.0.0.1:$(free_port 42380)
 scheme=http; [ -z "$cert" ] || scheme=https

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { quoteFileName } from '../../../base/quote.ts'
 import { asWarnings } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { DeployError } from '../../../base/errors.ts'
+import { DeployError, specificCode } from '../../../base/errors.ts'
 import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
@@ -30,7 +30,7 @@ export async function confirmReplacing(now: Situation, source: Source, options: 
     if (saved === undefined) refuse(session, deleted)
     else
       for (const { error } of asWarnings(deleted))
-        emit({ type: 'warning', code: error.code, host: error.host, message: error.message })
+        emit({ type: 'warning', code: specificCode(error), host: error.host, message: error.message })
     const loss = lossText({
       restored: {
         kind: source.kind,

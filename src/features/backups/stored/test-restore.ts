@@ -3,7 +3,7 @@ import { programSettings, restoreTest, assignments } from '../job/texts.ts'
 import { bytesContent } from '../../../desired/file.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { task } from '../../../engine/task.ts'
-import { DeployError } from '../../../base/errors.ts'
+import { DeployError, specificCode } from '../../../base/errors.ts'
 import { keysHashOf } from '../../../etcd/snapshot/snapshot-hash.ts'
 import { minorSeries } from '../../../etcd/releases/versions.ts'
 import type { FilePut } from '../../../host/host.ts'
@@ -57,11 +57,11 @@ export async function testBeforeRestore(session: Session, tested: Tested): Promi
     session.emit({ type: 'note', message: await testRestore(session, tested) })
   } catch (error) {
     if (!(error instanceof CannotTest)) throw error
-    session.emit({ type: 'warning', code: error.code, host: error.host, message: error.message })
+    session.emit({ type: 'warning', code: specificCode(error), host: error.host, message: error.message })
   }
 }
 
-/** The exit code of backup-test.sh. */
+/** The exit code of test.sh. */
 const badFile = 65
 
 async function runTest(session: Session, tested: Tested, what: string): Promise<ScriptResult> {

@@ -119,6 +119,6 @@ function ours(cluster: Cluster, on: ReachedHost, withBinaries: boolean): string[
 
 const renameData = shellFile(import.meta.url, '../../../steps/rename-data.sh')
 
-const deleteData = shellFile(import.meta.url, '../../../steps/delete-data.sh')
+const deleteData = shellFile(import.meta.url, './delete-data.sh')
 
 const removeAll = shellFile(import.meta.url, './remove-files.sh')

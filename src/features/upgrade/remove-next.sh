@@ -1,0 +1,3 @@
+# Argument: the directory of the staged binaries.
+
+rm -rf -- "$1"
