@@ -1,7 +1,7 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { root } from '../../docs/pages.ts'
+import { read, root } from '../../docs/pages.ts'
 import { guide } from '../../found/kinds/guide.ts'
 import { hostOutput, labHost, labReset, stateFiles } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
@@ -26,8 +26,8 @@ export function guides(site: Site, reader: Reader): Record<string, Followed> {
           untried: github,
         },
         'curl -LO https://github.com/etcd-io/etcd/releases/download/v3.6.16/SHA256SUMS': { untried: github },
-        // `npm ci` would delete the packages and the build that this test uses.
-        'npm ci && npm pack': { typed: () => `npm pack --ignore-scripts '${root}'` },
+        // `npm ci` and the scripts of `npm pack` would delete the packages and the build that other tests use.
+        'npm ci && npm pack': { before: () => copyPackage(join(folder, 'clone')), typed: () => 'npm pack ./clone' },
         'npm install --prefix ./carried ./etcd-deploy-*.tgz': {
           typed: () => 'npm install --offline --prefix ./carried ./etcd-deploy-*.tgz',
         },
@@ -107,6 +107,13 @@ export function guides(site: Site, reader: Reader): Record<string, Followed> {
       },
     },
   }
+}
+
+/** Leaves out the scripts, because npm 10 runs `prepare` even with `--ignore-scripts`. */
+function copyPackage(to: string): void {
+  const { scripts: _, ...manifest } = JSON.parse(read('package.json')) as { scripts: object; files: string[] }
+  for (const name of manifest.files) cpSync(join(root, name), join(to, name), { recursive: true })
+  writeFileSync(join(to, 'package.json'), JSON.stringify(manifest))
 }
 
 function writeSshConfig(path: string): void {

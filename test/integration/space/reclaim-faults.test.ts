@@ -34,7 +34,7 @@ describe('space --reclaim', { timeout }, () => {
 
   beforeAll(async () => {
     site = await newCluster(hosts, {
-      settings: { ...compacting, 'snapshot-count': 10, 'snapshot-catchup-entries': 20 },
+      settings: { ...settings, 'snapshot-count': 10, 'snapshot-catchup-entries': 20 },
     })
     await putMegabytes(14, 'history')
   }, timeout)
@@ -95,7 +95,11 @@ describe('space --reclaim', { timeout }, () => {
     await expectSmall(site)
   })
 
-  test('repairs a full cluster, as status recommends', expectFullClusterRepaired)
+  test('repairs a full cluster, as status recommends, although etcd compacts by itself', async () => {
+    site.edit({ settings: compacting })
+    await expectDone(site.run('up'))
+    await expectFullClusterRepaired()
+  })
 })
 
 test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.7.3']))(
