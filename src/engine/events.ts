@@ -31,8 +31,8 @@ export type RunEvent =
   | { type: 'task-begin'; id: string; what: string }
   | { type: 'task-end'; id: string; what: string; outcome: 'done' | 'failed'; durationMs: number }
   | { type: 'warning'; code?: string | undefined; message: string; host?: string | undefined; next?: string[] }
-  /** `lines`, such as a table, are printed below the message at once, with their spaces. */
-  | { type: 'note'; message: string; diff?: string; lines?: string[] }
+  /** `lines`, such as a table, are printed below the message at once, with their spaces. `stateChanged`: it reports a change in `pki/`. */
+  | { type: 'note'; message: string; diff?: string; lines?: string[]; stateChanged?: true }
   | { type: 'command'; host: string; what: string; durationMs: number; code: number | undefined }
   | { type: 'pause'; stage: string; message: string }
   /** Why the run failed. Only `--json` prints this event; for people, the error is printed as text. */
@@ -55,6 +55,8 @@ export interface RunSummary {
   unreachable: string[]
   /** The stage after which the operation is paused. */
   pausedAfter?: string
+  /** A note has reported a change in `pki/`, so the run has changed something even if no host has changed. */
+  stateChanged?: true
   commands: Record<string, number>
   bytesSent: Record<string, number>
 }

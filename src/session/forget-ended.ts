@@ -58,7 +58,11 @@ export async function forgetHost(
   }
   if (members.length === 0) return false
   await store?.forgetEnded(({ peer }) => peer.address === address)
-  emit({ type: 'note', message: `${address}: the member of the ended cluster is no longer recorded` })
+  emit({
+    type: 'note',
+    message: `${address}: the member of the ended cluster is no longer recorded`,
+    stateChanged: true,
+  })
   return true
 }
 

@@ -97,6 +97,7 @@ export async function withSession(
       warned.add(key)
     }
     if (event.type === 'pause') progress.pausedAfter = event.stage
+    if (event.type === 'note' && event.stateChanged === true) progress.stateChanged = true
     for (const listener of events) listener(event)
   }
   const answers: string[] = []
@@ -149,12 +150,12 @@ export async function withSession(
   return code
 }
 
-type RunProgress = Pick<Session, 'changed' | 'restarted'> & { pausedAfter?: string }
+type RunProgress = Pick<Session, 'changed' | 'restarted'> & Pick<RunSummary, 'pausedAfter' | 'stateChanged'>
 
 function summaryOf(
   begunMs: number,
   connections: ReadonlyMap<string, Connection>,
-  { changed, restarted, ...paused }: RunProgress,
+  { changed, restarted, ...rest }: RunProgress,
 ): RunSummary {
   const absent = unreachable(connections)
   const hosts = [...connections.values()].flatMap((each) => (each.kind === 'connected' ? [each.host] : []))
@@ -164,7 +165,7 @@ function summaryOf(
     restarted: [...restarted],
     unchanged: [...connections.keys()].filter((name) => !changed.has(name) && !absent.includes(name)),
     unreachable: absent,
-    ...paused,
+    ...rest,
     commands: Object.fromEntries(hosts.map(({ name, cost }) => [name, cost.commands])),
     bytesSent: Object.fromEntries(hosts.map(({ name, cost }) => [name, cost.bytesSent])),
   }

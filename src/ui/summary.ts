@@ -5,7 +5,7 @@ import { cleanLine } from './text.ts'
 import { countText, durationText } from './units.ts'
 
 export function summaryLines(code: number, summary: RunSummary, colors: Colors): string[] {
-  const { changed, restarted, unchanged, unreachable, durationMs, pausedAfter } = summary
+  const { changed, restarted, unchanged, unreachable, durationMs, pausedAfter, stateChanged } = summary
   const time = durationText(durationMs)
   const facts = [
     hosts('changed', changed),
@@ -16,16 +16,16 @@ export function summaryLines(code: number, summary: RunSummary, colors: Colors):
   const first =
     code === exitCode.done && pausedAfter !== undefined
       ? `${colors.yellow('◼')} ${colors.bold('Paused')} after ${time}: the next stage waits for you`
-      : heading(code, changed.length, time, colors)
+      : heading(code, changed.length > 0 || stateChanged === true, time, colors)
   return [first, ...facts.map((fact) => `  ${colors.dim(fact)}`)]
 }
 
-function heading(code: number, changed: number, time: string, colors: Colors): string {
+function heading(code: number, hasChanged: boolean, time: string, colors: Colors): string {
   if (code === exitCode.interrupted) return `${colors.yellow('◼')} ${colors.bold('Interrupted')} after ${time}.`
   if (code === exitCode.refused) return `${colors.red('✖')} ${colors.bold('Refused')} after ${time}`
   if (code === exitCode.differs) return `${colors.yellow('±')} ${colors.bold('Differences found')} in ${time}`
   if (code !== exitCode.done) return `${colors.red('✖')} ${colors.bold('Failed')} after ${time}`
-  if (changed === 0) return `${colors.green('✔')} ${colors.bold('Nothing to change')}, checked in ${time}`
+  if (!hasChanged) return `${colors.green('✔')} ${colors.bold('Nothing to change')}, checked in ${time}`
   return `${colors.green('✔')} ${colors.bold('Done')} in ${time}`
 }
 

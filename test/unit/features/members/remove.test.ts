@@ -118,6 +118,23 @@ test('succeeds for a removed member, but not for a name that never was a member'
   expect(never.told).toContain('did you mean node2?')
 })
 
+test('a run that only forgets a dead host ends with "Done"', async () => {
+  const [, , last] = (await loadInventory(file, { connects: false })).nodes
+  const pki = await openPki(join(folder, 'pki'), 'prod')
+  await pki?.close(new Date(), [{ ...(last ?? expect.fail()), guessed: true }])
+  fake.members = ['node1', 'node2']
+  await writeInventory(two)
+  let stderr = ''
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
+    stderr += String(text)
+    return true
+  })
+  const { code, done } = await remove('10.0.0.3', { json: false })
+  expect([code, done], stderr).toEqual([0, []])
+  expect(stdout + stderr).toMatch(/no longer recorded[^]*Done/)
+  expect(stdout + stderr).not.toContain('Nothing to change')
+})
+
 const interruptedChanges = ['node1: write operation.json', 'node1: remove node3', ...clearing, 'node1: write etcdctl']
 
 test.each(interruptedChanges)('the same command finishes after an interruption before "%s"', async (last) => {
