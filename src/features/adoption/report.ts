@@ -5,6 +5,7 @@ import { caKeyOf } from '../../observe/found/access.ts'
 import { v2Sentence } from '../../observe/v2-keys.ts'
 import { differenceLines } from './differences/difference-lines.ts'
 import type { Difference } from './differences/differences.ts'
+import { namesFor } from './inventory/inventory-of.ts'
 import type { Obstacle } from './obstacles/obstacles.ts'
 import { clientPortOf, versionOf, type Survey } from './survey/survey.ts'
 
@@ -87,10 +88,13 @@ function expiries(etcd: FoundEtcd): FoundJson['certificates'] {
 export function reportLines(survey: Survey, json: AdoptJson): string[] {
   const { members, caKey, auth, obstacles, clusterId } = json
   const isSecured = members.some(({ certificates }) => certificates.length > 0)
+  const nodes = namesFor(survey.members)
+  const renamed = (name: string, index: number): string =>
+    nodes[index] === name ? '' : `, ${nodes[index]} in the inventory`
   return [
     `cluster ${clusterId}, ${members.length} member${members.length === 1 ? '' : 's'}`,
-    ...members.flatMap(({ name, id, host, version, runs, data, certificates }) => [
-      `  ${name || id} (${host}): ${version === null ? 'not read' : `etcd ${version}, ${runs ?? ''}, data in ${data ?? ''}`}`,
+    ...members.flatMap(({ name, id, host, version, runs, data, certificates }, index) => [
+      `  ${name || id} (${host}${renamed(name, index)}): ${version === null ? 'not read' : `etcd ${version}, ${runs ?? ''}, data in ${data ?? ''}`}`,
       ...certificates.map(({ path, notAfter }) => `    ${path} is valid until ${notAfter.slice(0, 10)}`),
     ]),
     ...(isSecured
