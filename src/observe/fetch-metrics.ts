@@ -16,6 +16,9 @@ export async function fetchMetrics(socket: Duplex, signal: AbortSignal): Promise
   })
   asked.end()
   const [answer] = (await once(asked, 'response')) as [IncomingMessage]
+  // Without TLS, etcd answers so if its whitelist lacks the name in our `host` header.
+  if (answer.statusCode === 421)
+    throw new Error('/metrics answered with status 421; add localhost to the setting host-whitelist')
   if (answer.statusCode !== 200) throw new Error(`/metrics answered with status ${answer.statusCode}`)
   const body = await readAll(answer)
   return parseMetrics(

@@ -96,6 +96,15 @@ test('reads the metrics without TLS if TLS is off', async () => {
   expect([observed.server.kind, observed.peer.kind]).toEqual(['not-seen', 'not-seen'])
 })
 
+test('names the setting to change if the member rejects the host name of the request', async () => {
+  const rejecting = createHttp((_, response) => void response.writeHead(421).end())
+  const { of, node } = clusterAt(await listening(rejecting), 1, 'off')
+  expect((await observeWire(of, node, forwarding, withAdmin)).metrics).toEqual({
+    kind: 'not-seen',
+    why: '/metrics answered with status 421; add localhost to the setting host-whitelist',
+  })
+})
+
 test('does not wait long for a member that accepts a connection, but never answers', async () => {
   const { of, node } = clusterAt(await listening(createServer(() => {})), await listening(secure(peer)), 'mutual')
   const begunMs = performance.now()
