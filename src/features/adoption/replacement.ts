@@ -1,8 +1,9 @@
 import { refusedError } from '../../base/errors.ts'
+import { isAddress } from '../../inventory/address.ts'
 import type { FoundMembers } from './during-adoption.ts'
 import { namedInventory, type CommonOptions } from '../../session/options.ts'
 import { askForConsent, type ConsentOptions } from './differences/consent.ts'
-import { accessOption, compareMembers, futurePki } from './differences/differences.ts'
+import { accessOption, compareMembers, futurePki, widerSockets } from './differences/differences.ts'
 import { pairsOf } from './survey/found-members.ts'
 import { tlsObstacles } from './obstacles/tls-obstacles.ts'
 import { unknownIssuer } from './obstacles/unkept.ts'
@@ -24,7 +25,14 @@ export async function confirmReplacement(
       next: [`rebuild ${name} with the previous tool, or remove it: etcd-deploy member remove ${name}`, obstacle.next],
     })
   }
-  const { differences } = compareMembers(cluster, pairs, futurePki(cluster, [...etcds.values()], { store }))
+  const running = [...etcds.values()]
+  // An IP address in `--with` replaces the DNS name, and the member then listens only there.
+  const dead =
+    etcds.has(name) || isAddress(options.with ?? '') ? [] : cluster.nodes.filter((node) => node.name === name)
+  const differences = [
+    ...compareMembers(cluster, pairs, futurePki(cluster, running, { store })).differences,
+    ...dead.flatMap((node) => widerSockets(node, running)),
+  ]
   if (!differences.some(({ access }) => access !== undefined)) return
   emit({ type: 'note', message: `${name} will run as the other members would after their conversion` })
   const moved = options.with === undefined ? '' : ` --with ${options.with}`

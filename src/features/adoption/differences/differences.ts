@@ -1,4 +1,6 @@
 import { parse } from 'yaml'
+import { socketsIn } from '../../../etcd/listening.ts'
+import { isWildcard, listensOf } from '../../../etcd/urls.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
 import { caKeyOf } from '../../../observe/found/access.ts'
 import { issuerOf, revocationsOf } from '../../../observe/found/admission.ts'
@@ -62,14 +64,21 @@ export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison
     const isComparable = node !== undefined && etcd !== undefined && versionOf({ ...member, etcd }) !== undefined
     return isComparable ? [{ node, member: { ...member, etcd } }] : []
   })
-  return compareMembers(
-    cluster,
-    pairs,
-    futurePki(
-      cluster,
-      members.flatMap(({ etcd }) => etcd ?? []),
-    ),
-  )
+  const etcds = members.flatMap(({ etcd }) => etcd ?? [])
+  const { differences, obstacles } = compareMembers(cluster, pairs, futurePki(cluster, etcds))
+  const dead = cluster.nodes.filter(({ name }) => members[names.indexOf(name)]?.etcd === undefined)
+  return { differences: [...differences, ...dead.flatMap((node) => widerSockets(node, etcds))], obstacles }
+}
+
+/** A dead member cannot be compared. If only its DNS name is known, it will listen on all addresses, even if no running member does. */
+export function widerSockets(dead: Node, running: readonly FoundEtcd[]): Difference[] {
+  return (['client', 'peer'] as const).flatMap((kind): Difference[] => {
+    const others = running.flatMap(({ settings }) => socketsIn(settings[`listen-${kind}-urls`] ?? ''))
+    if (!listensOf(dead[kind]).some(isWildcard) || others.some(({ address }) => isWildcard(address))) return []
+    return [
+      { member: dead.name, subject: `${kind} sockets`, now: 'unknown', after: 'all addresses', access: 'sockets' },
+    ]
+  })
 }
 
 /** etcd reads these files only when it starts, so the running member may have other settings and CAs than they show. */
