@@ -1,5 +1,6 @@
 import { activeAlarms } from '../../../observe/active-alarms.ts'
 import { refusalOn, warningOn, type Problem } from '../../../engine/problem.ts'
+import { refuse } from '../../../engine/refuse.ts'
 import { refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { starterText } from '../../../etcd/found-member.ts'
@@ -27,6 +28,7 @@ import { askForConsent, withAccepted, type ConsentOptions } from '../differences
 import { accessOption, compareMembers, futurePki } from '../differences/differences.ts'
 import { obstaclesOf, pairsOf } from '../survey/found-members.ts'
 import { hostNotes } from '../obstacles/host-obstacles.ts'
+import { unkeptSettings } from '../obstacles/unkept.ts'
 import { keepBinaries } from './keep-binaries.ts'
 import { asksForUser, installRootCertificate } from '../survey/root-certificate.ts'
 import { securePeerUrl } from './secure-peer-url.ts'
@@ -54,7 +56,9 @@ export function convert(options: ConvertOptions): Promise<ExitCode> {
         if (asksForUser(read.observed)) {
           const annotated = { ...session, cluster: read.cluster }
           const etcds = await foundEtcds(annotated, [...read.observed.hosts.keys()])
-          if (await installRootCertificate(annotated, etcds, read.observed)) read = await observeMembers(session)
+          const { observed } = read
+          const check = () => checkWithoutLogin(annotated, options, etcds, observed)
+          if (await installRootCertificate(annotated, etcds, observed, check)) read = await observeMembers(session)
         }
         cluster = read.cluster
         return read.observed
@@ -144,6 +148,27 @@ async function decide(session: Session, options: ConvertOptions, { observed, own
     },
     report: async (after, outcome) => reportAftermath(after, etcds, outcome.observed, options.json !== true),
   }
+}
+
+/** The checks that can come before the certificate of root is installed. Health, alarms and the member list need that login. */
+async function checkWithoutLogin(
+  session: Session,
+  options: ConvertOptions,
+  all: ReadonlyMap<NodeName, FoundEtcd>,
+  observed: ObservedState,
+): Promise<void> {
+  const { cluster } = session
+  await givenCa(options)
+  const etcds = new Map([...all].filter(([name]) => session.on?.has(name) !== false))
+  const obstacles = [
+    // The missing login is no obstacle, as the certificate will provide it.
+    ...obstaclesOf(cluster, etcds, observed, false),
+    ...pairsOf(cluster, etcds, observed).flatMap(({ node, member }) => unkeptSettings(cluster, node, member)),
+  ]
+  refuse(session, [
+    ...checkName(session, observed),
+    ...obstacles.flatMap(({ member, message, next }) => refusalOn(member, { message, next })),
+  ])
 }
 
 async function givenCa({ caCert: cert, caKey: key }: ConvertOptions): Promise<KeyPair | undefined> {

@@ -19,9 +19,14 @@ export function pairsOf(cluster: Cluster, etcds: Etcds, observed: ObservedState)
 }
 
 /** The obstacles of these members and of the cluster. The other nodes count too, for its size, its releases and its hosts. */
-export function obstaclesOf(cluster: Cluster, etcds: Etcds, observed: ObservedState): Obstacle[] {
+export function obstaclesOf(
+  cluster: Cluster,
+  etcds: Etcds,
+  observed: ObservedState,
+  isAuthOn = asksForUser(observed),
+): Obstacle[] {
   const members = cluster.nodes.map((node) => surveyed(cluster, node, etcds.get(node.name), observed))
-  const survey = { clusterId: '', members, isAuthOn: asksForUser(observed), v2Keys: [], besides: [] }
+  const survey = { clusterId: '', members, isAuthOn, v2Keys: [], besides: [] }
   return obstaclesTo(survey, new Date(), ({ etcd }) => etcd !== undefined)
 }
 

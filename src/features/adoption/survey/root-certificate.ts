@@ -23,17 +23,19 @@ export function asksForUser(observed: ObservedState): boolean {
 
 /**
  * Issues a certificate for the user root with the key of the members' CA, and installs it beside our settings on each host. There the next
- * search finds it. Returns false if the user refuses, or if no key was found.
+ * search finds it. Returns false if the user refuses, or if no key was found. `check` runs before the question, and throws to refuse.
  */
 export async function installRootCertificate(
   session: Session,
   etcds: ReadonlyMap<NodeName, FoundEtcd>,
   observed: ObservedState,
+  check: () => Promise<void>,
 ): Promise<boolean> {
   const { cluster, connections, signal, ask } = session
   const key = foundCa(etcds)?.at
   const clusterId = reachedHosts(observed).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
   if (key === undefined || clusterId === undefined || ![...etcds.values()].every(logsInByCertificate)) return false
+  await check()
   const question = `etcd's authentication is on. Issue a certificate for its user root, with the key of the CA in ${key.key} on ${key.name}?`
   if (!(await ask.confirm(question, '--yes'))) return false
   const known = await session.state.openPkiToSign()
