@@ -8,6 +8,7 @@ export interface LabRun {
   env?: Record<string, string>
   /** At this time the running files are ended. */
   untilMs?: number | undefined
+  once?: boolean
   onPassed?(file: string): void
 }
 
@@ -15,7 +16,10 @@ export interface LabRun {
 const repetitionMs = 4 * 60_000
 
 /** Runs files of integration tests on the labs. Prints a line for each, and the whole output of those that fail. */
-export async function runLabFiles(files: readonly string[], { env, untilMs, onPassed }: LabRun = {}): Promise<Outcome> {
+export async function runLabFiles(
+  files: readonly string[],
+  { env, untilMs, once = false, onPassed }: LabRun = {},
+): Promise<Outcome> {
   const interrupted = new AbortController()
   const interrupt = (): void => {
     interrupted.abort()
@@ -56,7 +60,7 @@ export async function runLabFiles(files: readonly string[], { env, untilMs, onPa
 
   process.on('SIGINT', interrupt).on('SIGTERM', interrupt)
   try {
-    return await runFiles(files, { labs, run, timeIsUp })
+    return await runFiles(files, { labs, run, timeIsUp, once })
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
   }

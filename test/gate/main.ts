@@ -20,6 +20,8 @@ const { values, positionals: words } = parseArgs({
     release: { type: 'boolean', default: false },
     // Leaves out what `npm test` has just done.
     rest: { type: 'boolean', default: false },
+    // Does not repeat a file that fails.
+    once: { type: 'boolean', default: false },
     // Ends the integration tests after this time.
     minutes: { type: 'string' },
   },
@@ -93,7 +95,7 @@ async function allFaults(): Promise<Counts> {
 }
 
 async function labFiles(files: readonly string[], options: LabRun = {}): Promise<Counts> {
-  const { results, unstable, notRun } = await runLabFiles(chosen(files), { ...options, untilMs })
+  const { results, unstable, notRun } = await runLabFiles(chosen(files), { ...options, untilMs, once: values.once })
   summary.results.push(...results)
   summary.unstable.push(...unstable)
   summary.notRun.push(...notRun)

@@ -7,6 +7,8 @@ export interface Schedule {
   run(file: string, lab: number, isRepetition: boolean): Promise<FileResult | undefined>
   /** No file begins after this, apart from repetitions. */
   timeIsUp: AbortSignal
+  /** Repeats no file, which saves time if many are expected to fail. */
+  once?: boolean
 }
 
 export interface Outcome {
@@ -41,7 +43,7 @@ export async function runFiles(files: readonly string[], schedule: Schedule): Pr
       if (hasPassed) outcome.unstable.push(file)
       outcome.results.push(hasPassed ? result : failed)
     } else if (result === undefined) outcome.notRun.push(file)
-    else if (result.failed > 0) waiting.unshift({ file, failed: result })
+    else if (result.failed > 0 && schedule.once !== true) waiting.unshift({ file, failed: result })
     else outcome.results.push(result)
   }
 
