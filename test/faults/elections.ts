@@ -46,7 +46,7 @@ export function electionsDue(down: readonly string[], leader: string): number {
 async function leadershipNow(): Promise<{ leader: string; term: number }> {
   let now = { leader: '', term: 0 }
   await untilHealthy(async () => {
-    now = await leadership('node1')
+    now = await leadership('node1', { waitS: 1 })
     return true
   })
   return now

@@ -3,14 +3,12 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labReset, onHost, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { bootHost } from '../support/boot-host.ts'
-import type { Fault } from '../support/faults.ts'
 import { footprints } from '../support/footprint.ts'
 import { message } from '../support/message.ts'
 import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 import { eventsOf, problemsOf, problemText } from '../support/run-events.ts'
-import { cases } from '../support/tier.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -20,12 +18,10 @@ let site: Site
 afterAll(() => site.remove())
 
 describe('in a new cluster', () => {
-  test.each<Clock>(
-    cases<Clock>(
-      [['a clock that is a day behind', '1 day ago', 'node2']],
-      [['a clock that is a day ahead', '1 day', 'node1']],
-    ),
-  )('%s: up warns, and issues certificates that are valid on all hosts', async (fault, shift, slow) => {
+  test.each([
+    ['a clock that is a day behind', '1 day ago', 'node2'],
+    ['a clock that is a day ahead', '1 day', 'node1'],
+  ] as const)('%s: up warns, and issues certificates that are valid on all hosts', async (fault, shift, slow) => {
     const fake = '/usr/local/sbin/date'
     await freshSite()
     onTestFinished(() => site.remove())
@@ -76,8 +72,6 @@ describe('in a new cluster', () => {
     site = await newSite({ nodes: hosts })
   }
 })
-
-type Clock = [fault: Fault, shift: string, slowest: NodeName]
 
 describe('in a running cluster', () => {
   let changes = 0

@@ -32,13 +32,13 @@ function hostsOf(site: Site): NodeName[] {
   return Object.keys(site.inventory.nodes) as NodeName[]
 }
 
-/** Asks all members from `host`. */
-export async function leadership(host: NodeName): Promise<{ leader: string; term: number }> {
+/** Asks all members from `host`. Each member that is down delays the answer by `waitS`. */
+export async function leadership(host: NodeName, { waitS = 5 } = {}): Promise<{ leader: string; term: number }> {
   const members = await asked<{ members: { ID: number; name: string }[] }>(host, 'member list')
   const statuses = await asked<{ Status: { header: { member_id: number }; leader: number; raftTerm: number } }[]>(
     host,
     // If a member is down, the command fails, but still prints the others.
-    'endpoint status --cluster',
+    `endpoint status --cluster --command-timeout=${waitS}s`,
     { mayFail: true },
   )
   const status = statuses.find(({ Status }) => Status.leader === Status.header.member_id)?.Status
