@@ -27,7 +27,7 @@ test.each(['the quorum is lost', 'open connections still work'] as const)(
     site = await newSite({ nodes: hosts })
     sites.push(site)
     // This CA is valid for a year, which is almost over.
-    const end = Date.now() + 30_000
+    const end = Date.now() + 45_000
     const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 365 } as const
     const store = await createPki(site.pki, 'test', tls, yearBefore(end))
     expect((await site.run('up')).code).toBe(0)
@@ -59,7 +59,7 @@ test.each(['the quorum is lost', 'open connections still work'] as const)(
 )
 
 test('rotate-certs restores a cluster that lost its quorum because all certificates expired', async () => {
-  const expiry = await issueAgain(await storeOf(site), 15)
+  const expiry = await issueAgain(await storeOf(site), 25)
   await expectDone(site.run('up'))
   await expiredAndRestarted(expiry)
   const started = await startTimes(hosts)

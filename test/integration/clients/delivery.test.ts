@@ -5,7 +5,7 @@ import type { DeliverOptions } from '../../../src/inventory/define.ts'
 import { bundleOf } from '../../../src/pki/certificate.ts'
 import { cutPort, healPorts, hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { eventsOf, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
-import { type Site } from '../support/site.ts'
+import type { Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 import { withHosts } from './with-hosts.ts'
 

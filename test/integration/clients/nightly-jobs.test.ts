@@ -6,7 +6,7 @@ import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { allowReboots } from '../support/reboots.ts'
 import { eventsOf, expectDone, problemText, summaryOf } from '../support/run-events.ts'
-import { type Site } from '../support/site.ts'
+import type { Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
 import { withHosts } from './with-hosts.ts'
 
