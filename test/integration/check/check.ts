@@ -11,8 +11,8 @@ export async function check(site: Site, ...args: string[]): Promise<CheckJson> {
 }
 
 /** The finding about node2 while its disk is throttled. */
-export const limited = {
+export const limited: unknown = expect.objectContaining({
   host: 'node2',
-  message: expect.stringMatching(/too slow.*a cgroup limits/),
-  next: expect.any(Array),
-}
+  code: 'disk-slow',
+  message: expect.stringContaining('a cgroup limits'),
+})

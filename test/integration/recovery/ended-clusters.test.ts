@@ -13,9 +13,7 @@ async function warningsOf(site: Site): Promise<string[]> {
   const { stdout } = await site.run('status')
   const { warnings } = JSON.parse(stdout) as ClusterStatus
   // The disk of the test machine may really be slow.
-  return warnings
-    .filter(({ message }) => !message.includes('too slow'))
-    .map(({ message, next }) => [message, ...next].join('\n'))
+  return warnings.filter(({ code }) => code !== 'disk-slow').map(({ message, next }) => [message, ...next].join('\n'))
 }
 
 test(
