@@ -1,4 +1,5 @@
 import { globSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 
 /** `npm test` runs these: each command once, and the promises that only real hosts can show. */
 export const everyRun = [
@@ -18,9 +19,7 @@ export function fullFiles(): string[] {
 
 /** The files that test more in `npm run test:release`. */
 export function releaseFiles(): string[] {
-  return allFiles().filter(
-    (file) => file.endsWith('.release.test.ts') || readFileSync(file, 'utf8').includes('support/tier.ts'),
-  )
+  return allFiles().filter((file) => file.endsWith('.release.test.ts') || asksForTier(file))
 }
 
 /** These commands depend most on the host's systemd. down.test.ts also tests `restart`, and settings.test.ts the rolling restart of `up`. */
@@ -39,6 +38,17 @@ const ofSystemd = [
 export const otherSuites = {
   bullseye: ofSystemd.map(pathOf),
   trixie: [...ofSystemd, 'upgrade/upgrade'].map(pathOf),
+}
+
+/** Follows the imports within test/integration, as a helper may ask for the test. */
+function asksForTier(file: string, visited = new Set<string>()): boolean {
+  if (visited.has(file) || !file.startsWith('test/integration/')) return false
+  visited.add(file)
+  const imported = [...readFileSync(file, 'utf8').matchAll(/from '(\.[^']+\.ts)'$/gm)]
+  return (
+    file.endsWith('/support/tier.ts') ||
+    imported.some(([, path = '']) => asksForTier(join(dirname(file), path), visited))
+  )
 }
 
 function allFiles(): string[] {

@@ -1,4 +1,4 @@
-/** `npm run test:release` sets this. It runs each file that imports this one, and each `*.release.test.ts`. */
+/** `npm run test:release` sets this. It runs each file that imports this one, also through a helper, and each `*.release.test.ts`. */
 export const isReleaseRun = process.env['RELEASE'] === '1'
 
 /** The cases of a test: `usual` for `npm run test:full`, and also `others`, such as further releases of etcd, for `test:release`. */

@@ -1,6 +1,6 @@
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { everyRun, fullFiles, otherSuites } from '../../gate/tiers.ts'
+import { everyRun, fullFiles, otherSuites, releaseFiles } from '../../gate/tiers.ts'
 
 test('the files that the tiers name exist', () => {
   expect(fullFiles()).toEqual(expect.arrayContaining(everyRun))
@@ -8,7 +8,7 @@ test('the files that the tiers name exist', () => {
   expect(named.filter((file) => !existsSync(file))).toEqual([])
 })
 
-test('only test files ask for the tier, as test:release finds them by that', () => {
-  const others = globSync('test/{integration,found}/**/*.ts').filter((file) => !file.endsWith('.test.ts'))
-  expect(others.filter((file) => readFileSync(file, 'utf8').includes("/tier.ts'"))).toEqual([])
+test('test:release finds a file whose helper asks for the tier, and leaves out one without further cases', () => {
+  expect(releaseFiles()).toContain('test/integration/adoption/guides.test.ts')
+  expect(releaseFiles()).not.toContain('test/integration/every-command.test.ts')
 })
