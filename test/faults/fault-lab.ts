@@ -3,6 +3,9 @@ import { fileURLToPath } from 'node:url'
 import { LabError } from '../lab/process.ts'
 import type { Result, Trial } from './trials.ts'
 
+/** A trial that hangs must not hold up the others. */
+const mostMinutes = 10
+
 /** Runs trials in one lab. That needs a child process, because the number of the lab is fixed when a process starts. */
 export class FaultLab {
   readonly #number: string
@@ -21,10 +24,13 @@ export class FaultLab {
   }
 
   async run(trial: Trial): Promise<Result> {
-    const worker = await this.start()
+    const worker = await this.start().catch((error: Error) => error)
+    if (worker instanceof Error) return { seconds: 0, hits: [], events: 0, failure: worker.message }
     worker.send(trial)
-    const crashed = { seconds: 0, hits: [], events: 0, failure: 'the process of the lab ended without a result' }
-    const result = (await answerOf<Result>(worker)) ?? crashed
+    const timer = setTimeout(() => this.end(), mostMinutes * 60_000)
+    const failure = `the process of the lab has crashed, or gave no result within ${mostMinutes} minutes`
+    const result = (await answerOf<Result>(worker)) ?? { seconds: 0, hits: [], events: 0, failure }
+    clearTimeout(timer)
     // The next trial must not use the cluster or the timers that a failure has left.
     if (result.failure !== undefined) this.end()
     return result

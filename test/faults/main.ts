@@ -15,7 +15,7 @@ import { runRelease } from './release.ts'
 import { runTrials, summaryText, type Outcome, type Running } from './run-trials.ts'
 import { usualTrials, type Trial } from './trials.ts'
 
-const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--release]
+const usage = `npm run test:faults -- [--operation NAME]… [--fault NAME]… [--event N] [--once] [--minutes N] [--release]
 Kills every operation at each of its changes, tries the other faults on a few operations, and writes docs/faults.md.
 Uses labs 1 and 2, or the one in LAB. A run of a part does not write the page.
   --operation  ${operations.map(nameOf).join(', ')}
@@ -23,6 +23,7 @@ Uses labs 1 and 2, or the one in LAB. A run of a part does not write the page.
   --fault      ${faultNames.join(', ')}
   --event      a single fault at this event (the first is 1)
   --once       do not repeat a trial that fails
+  --minutes    start no trial after this time; those that are left count as failed
   --release    a single kill at each event, and each fault on each operation; takes hours, and resumes for the same program`
 
 process.on('exit', temporaryFolder())
@@ -39,15 +40,17 @@ try {
 }
 
 async function main(): Promise<void> {
+  const text = { type: 'string' } as const
   const list = { type: 'string', multiple: true } as const
   const flag = { type: 'boolean', default: false } as const
   const { values } = parseArgs({
-    options: { operation: list, fault: list, event: { type: 'string' }, once: flag, release: flag, help: flag },
+    options: { operation: list, fault: list, event: text, minutes: text, once: flag, release: flag, help: flag },
   })
   if (values.help) return console.log(usage)
   const named = values.operation?.flatMap(operationsOf) ?? operations
   const faults = values.fault?.map(faultNamed) ?? faultNames
-  const event = values.event === undefined ? undefined : eventNumber(values.event)
+  const event = values.event === undefined ? undefined : numberOf('event', values.event)
+  const minutes = values.minutes === undefined ? Infinity : numberOf('minutes', values.minutes)
   const isPart = (values.operation ?? values.fault ?? event) !== undefined
   const isWanted = (trial: Trial): boolean => faults.includes(trial.fault)
   const trials =
@@ -59,7 +62,8 @@ async function main(): Promise<void> {
   await prepareReleases(console.log)
   // One after the other, because the first one may build the image.
   for (const lab of labs) await lab.start()
-  const running: Running = { labs, repeats: !values.once, isVerbose: isPart, mustHit: true, say: console.log }
+  const untilMs = startedMs + minutes * 60_000
+  const running: Running = { labs, untilMs, repeats: !values.once, isVerbose: isPart, mustHit: true, say: console.log }
   let outcomes: Outcome[]
   if (values.release) {
     const file = join(cache, 'faults', `${program}.json`)
@@ -97,7 +101,7 @@ function faultNamed(name: string): FaultName {
   return fault
 }
 
-function eventNumber(text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) throw new LabError(`--event ${text}: must be a number from 1\n${usage}`)
+function numberOf(option: string, text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new LabError(`--${option} ${text}: must be a number from 1\n${usage}`)
   return Number(text)
 }

@@ -1,6 +1,6 @@
 import { nameOf } from './operation.ts'
 import { operations } from './operations.ts'
-import type { Outcome } from './run-trials.ts'
+import { notRun, type Outcome } from './run-trials.ts'
 
 /** `about` describes the run: commit, date, etcd version and machine. */
 export function pageText(outcomes: readonly Outcome[], about: readonly string[]): string {
@@ -37,7 +37,7 @@ on each operation, and each kill alone. Clusters of other sizes are not tried.
 
 \`npm run test:faults\` writes this page from one run.
 
-**${outcomes.length - failed} trials passed and ${failed} failed, with ${kills} kills.**
+**${outcomes.length - failed} trials passed and ${failed} did not, with ${kills} kills.**
 
 | operation | kills | other faults | seconds |
 | --- | ---: | --- | ---: |
@@ -53,7 +53,7 @@ function row(name: string, outcomes: readonly Outcome[]): string {
 }
 
 function mark({ failure, unstable }: Outcome): string {
-  if (failure !== undefined) return ' (**failed**)'
+  if (failure !== undefined) return ` (**${failure === notRun ? notRun : 'failed'}**)`
   return unstable === undefined ? '' : ' (unstable)'
 }
 

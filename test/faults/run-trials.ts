@@ -6,6 +6,9 @@ export interface Outcome extends Result {
   unstable?: string
 }
 
+/** The failure of a trial for which no time was left. */
+export const notRun = 'not run'
+
 export interface Running {
   labs: readonly { run(trial: Trial): Promise<Result> }[]
   /** A trial that fails runs once more at the end, alone. */
@@ -14,6 +17,8 @@ export interface Running {
   isVerbose: boolean
   /** A trial fails if its fault did not happen, because the run had fewer events. */
   mustHit: boolean
+  /** No trial starts or is repeated after this time. Those that are left count as failed. */
+  untilMs: number
   say(text: string): void
   onPassed?(outcome: Outcome): void
 }
@@ -30,7 +35,7 @@ export async function runTrials(trials: readonly Trial[], running: Running): Pro
   const [lab] = running.labs
   if (!running.repeats || lab === undefined) return outcomes
   for (const [index, { trial, failure }] of outcomes.entries()) {
-    if (failure === undefined) continue
+    if (failure === undefined || Date.now() >= running.untilMs) continue
     const again = await attempt(lab, trial, running)
     outcomes[index] = again.failure === undefined ? { ...again, unstable: failure } : again
   }
@@ -42,12 +47,13 @@ export function summaryText(outcomes: readonly Outcome[]): string {
   const failed = outcomes.filter(({ failure }) => failure !== undefined)
   return [
     ...outcomes.filter(({ unstable }) => unstable !== undefined).map(({ trial }) => `unstable: ${trialName(trial)}`),
-    ...failed.map(({ trial }) => `failed: ${repeating(trial)}`),
+    ...failed.map(({ trial, failure }) => `${failure === notRun ? notRun : 'failed'}: ${repeating(trial)}`),
     `${outcomes.length - failed.length} passed, ${failed.length} failed`,
   ].join('\n')
 }
 
 async function attempt(lab: Running['labs'][number], trial: Trial, running: Running): Promise<Outcome> {
+  if (Date.now() >= running.untilMs) return { trial, seconds: 0, hits: [], events: 0, failure: notRun }
   const outcome: Outcome = { trial, ...(await lab.run(trial)) }
   const { seconds, hits } = outcome
   if (running.mustHit && trial.fault !== 'none' && hits.length === 0) outcome.failure ??= 'the fault did not happen'

@@ -20,6 +20,7 @@ export const recoverOperations: readonly Operation[] = [
     clients: 'none',
     once: true,
     long: true,
+    leavesOther: true,
     async begin({ site }) {
       const value = String(Date.now())
       await hostOutput('node1', `${ownEtcdctl} put recovered ${value}`)
@@ -38,7 +39,7 @@ export const recoverOperations: readonly Operation[] = [
           expect(nodesInFile(site)).toEqual(['node1'])
           expect((await storeOf(site)).ended).toMatchObject(lost.map((name) => ({ name, gone: true })))
           await expectDone(site.run('plan'))
-          // The old cluster runs again for the next trial, which also proves that the renamed data is intact.
+          // The old cluster runs again, which proves that the renamed data is intact.
           await bringBack()
           site.edit({})
           rmSync(site.pki, { recursive: true })

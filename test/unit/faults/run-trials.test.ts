@@ -18,7 +18,7 @@ function twoLabs(failures: Record<string, number> = {}, hits = ['here', 'there']
       return { seconds: 5, hits, events: 2, ...(fails && { failure: 'a write was lost' }) }
     },
   }))
-  return { labs, ran, repeats: true, isVerbose: false, mustHit: true, say() {} }
+  return { labs, ran, repeats: true, isVerbose: false, mustHit: true, untilMs: Infinity, say() {} }
 }
 
 const trials: Trial[] = [
@@ -49,9 +49,17 @@ test('a trial whose fault did not happen fails', async () => {
   expect(summaryText(await runTrials(trials, twoLabs({}, [])))).toMatch(/0 passed, 3 failed$/)
 })
 
+test('a trial for which no time is left does not run, and does not pass', async () => {
+  const running = { ...twoLabs(), untilMs: 0 }
+  const outcomes = await runTrials(trials, running)
+  expect(running.ran).toEqual([])
+  expect(summaryText(outcomes)).toMatch(/^not run: .*\n0 passed, 3 failed$/s)
+  expect(pageText(outcomes, [])).toContain('| down | 0 (**not run**) |')
+})
+
 test('the page shows kills, other faults, failures and unstable trials', async () => {
   const page = pageText(await runTrials(trials, twoLabs(failures)), ['Commit abc'])
-  expect(page).toContain('**2 trials passed and 1 failed, with 4 kills.**')
+  expect(page).toContain('**2 trials passed and 1 did not, with 4 kills.**')
   expect(page).toContain('| restart | 2 (unstable) | frozen | 10 |')
   expect(page).toContain('| down | 2 (**failed**) |  | 5 |')
   expect(page).toContain('- Commit abc\n')
