@@ -59,8 +59,14 @@ test('no member starts on the empty directory below a disk that is not mounted',
 
 test('up reports why the member of a full disk exited, and the member keeps all data once there is space', async () => {
   const { ssh } = site.inventory
-  await hostOutput('node1', 'dd if=/dev/zero of=/var/lib/etcd/filler bs=1M 2>/dev/null || :')
-  await hostOutput('node1', `for i in $(seq 200); do etcdctl put k$i ${'v'.repeat(50_000)} || exit 0; done; exit 1`)
+  // Otherwise this would fill the disk that all hosts share.
+  expect(await hostOutput('node1', 'stat -f -c %T /var/lib/etcd')).toBe('tmpfs\n')
+  const fill = 'cat /dev/zero >>/var/lib/etcd/filler'
+  const put = "head -c 1000000 /dev/zero | tr '\\0' v | etcdctl put k$i"
+  // etcd reserves space in advance and may free some, so this writes more than a file of its log holds, and fills the disk each time.
+  const filled = await onHost('node1', `for i in $(seq 140); do ${fill}; ${put} || { ${fill}; exit 0; }; done; exit 1`)
+  expect(filled.stderr).toContain('No space left on device')
+  expect(filled.code, await hostOutput('node1', 'df /var/lib/etcd; ls -lsR /var/lib/etcd')).toBe(0)
   site.edit({ ssh: { ...ssh, timeouts: { start: '10s' } } })
   await failed('a full data disk')
   site.edit({ ssh: { ...ssh } })
