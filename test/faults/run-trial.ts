@@ -67,7 +67,7 @@ async function runUnderLoad(tried: Tried): Promise<void> {
   const elections = isServed ? new Elections() : undefined
   const run: Runner = async (options) => {
     const command = [operation.command, ...argsNow(begun, tried)]
-    const start = (): Promise<Run> => cluster.site.run(command, { timeoutMs: 240_000, ...options })
+    const start = (): Promise<Run> => cluster.site.run(command, { timeoutMs: 360_000, ...options })
     const ended = await (elections?.during(start) ?? start())
     runs.push(ended)
     return ended

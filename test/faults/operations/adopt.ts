@@ -60,6 +60,6 @@ async function disguise(site: Site): Promise<void> {
 /** Deletes what is kept for `adopt --revert`, so that the next operation finds a usual cluster. */
 async function forgetAdoption(): Promise<void> {
   const files =
-    '/usr/bin/etcdctl /etc/found /opt/found /var/lib/etcd-deploy/etcd/adopted /etc/systemd/system/found.service'
+    '/usr/bin/etcdctl /etc/found /opt/found /var/lib/etcd-deploy/etcd/adopted /etc/systemd/system/found.service* /etc/systemd/system/*/found.service'
   await Promise.all(hosts.map((host) => hostOutput(host, `rm -rf ${files} && systemctl daemon-reload`)))
 }

@@ -1,6 +1,7 @@
 import { expect } from 'vitest'
 import { expectDone } from '../../integration/support/run-events.ts'
 import type { Site } from '../../integration/support/site.ts'
+import { untilHealthy } from '../../integration/support/until-healthy.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
@@ -44,11 +45,15 @@ export const backupOperations: readonly Operation[] = [
         async end() {
           // Every backup has its description, and no incomplete one is left.
           for (const host of hosts) {
-            const names = await hostOutput(
-              host,
-              'cd /var/backups/etcd/; ls -A */ | grep -v : | sed "s/[.][a-z]*$//" | sort | uniq -c',
-            )
-            expect(names, host).toMatch(/^( +2 [\dTZ-]+-node\d\n)+$/)
+            // The timer may have started another job.
+            await untilHealthy(async () => {
+              const names = await hostOutput(
+                host,
+                'cd /var/backups/etcd/; ls -A */ | grep -v : | sed "s/[.][a-z]*$//" | sort | uniq -c',
+              )
+              expect(names, host).toMatch(/^( +2 [\dTZ-]+-node\d\n)+$/)
+              return true
+            })
           }
           await endBackups(site, 'active')
         },
