@@ -150,7 +150,8 @@ function* upwards(folder: string): Generator<string> {
 
 function fileProblem(file: string, error: unknown): DeployError {
   const code = error instanceof Error && 'code' in error ? error.code : undefined
-  if (code === 'ENOENT') return usageError(`there is no file ${file}`)
+  if (code === 'ENOENT')
+    return usageError(`there is no file ${file}`, 'correct the path, or create an inventory: etcd-deploy init')
   return usageError(`${file} cannot be read (${error instanceof Error ? error.message : String(error)})`)
 }
 
