@@ -156,18 +156,20 @@ test(
   },
 )
 
+test('a removed member whose host was not cleaned up can join again', async () => {
+  await bringBack('node3')
+  await expectMembers(hosts)
+})
+
 test('the last member cannot be removed, and the refusal names down', async () => {
-  await expectDone(site.run(['member remove', 'node2', '--yes', '--no-snapshot']))
-  takeOut('node2')
+  for (const name of ['node3', 'node2']) {
+    await expectDone(site.run(['member remove', name, '--yes', '--no-snapshot']))
+    takeOut(name)
+  }
   const run = await site.run(['member remove', 'node1', '--yes'])
   expect(run.code, eventText(run)).toBe(3)
   expect(problemText(run)).toMatch(/it is the only voter[^]*etcd-deploy down/)
   await expectMembers(['node1'])
-})
-
-test('a removed member whose host was not cleaned up can join again', async () => {
-  await bringBack('node3')
-  await expectMembers(['node1', 'node3'])
 })
 
 function recordOf({ folder }: Site): string {
