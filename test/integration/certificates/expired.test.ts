@@ -87,8 +87,10 @@ async function issueAgain(store: PkiStore, seconds: number): Promise<number> {
 /** Restarts the members, because their open connections would outlive the certificates. */
 async function expiredAndRestarted(expiryMs: number): Promise<void> {
   await sleep(expiryMs - Date.now() + 1000)
-  await Promise.all(hosts.map((host) => hostOutput(host, 'systemctl restart --no-block etcd')))
-  await sleep(3000)
+  // A leader needs 7 s to stop if it cannot hand over. The start does not end, as no member reaches the others.
+  const restart = `systemctl stop etcd && systemctl start --no-block etcd &&
+    timeout 30 sh -c 'until ss -Hltn | grep -q :2380; do sleep 0.1; done'`
+  await Promise.all(hosts.map((host) => hostOutput(host, restart)))
   const answers = await Promise.all(hosts.map((host) => onHost(host, 'etcdctl --command-timeout=2s endpoint health')))
   expect(answers.map(({ code }) => code)).not.toContain(0)
 }
