@@ -6,7 +6,7 @@ export function stableText(words: string): string {
 const replacements: [RegExp, string][] = [
   [/^warning: .* is in memory \(tmpfs\).*\n+/gm, ''],
   [/[^\s'"(]*\/etcd-deploy-test-\w+/g, '/home/ana/etcd'],
-  [/[^\s'"(]*\/test\/lab\/\.state\//g, '/home/ana/.ssh/'],
+  [/[^\s'"(]*\/etcd-deploy-lab\/state(-\d)?\//g, '/home/ana/.ssh/'],
   [/[^\s'"(]*\/etcd-deploy-lab\/releases/g, '/home/ana/releases'],
   [/http:\/\/127\.0\.0\.1:\d+/g, 'https://mirror.example.com'],
   [/\b10\.213\.\d+\./g, '10.0.0.'],
