@@ -25,13 +25,16 @@ ETCDCTL_API=3 "$tool" "$@" >"$folder/log" 2>&1 || {
   grep -m 1 -E '^(panic|fatal error):' "$folder/log" >&2 || tail -n 20 "$folder/log" >&2
   exit 1
 }
-chown -R "$owner" "$folder/new"
+# The directory itself becomes `member`, so that nothing is left to clean up once the data is in place.
+mv -- "$folder/new/member"/* "$folder"
+rm -r -- "$folder/new" "$folder/db" "$folder/log"
+chown -R "$owner" "$folder"
 if [ -n "$wal" ]; then
-  cp -a -- "$folder/new/member/wal" "$new_wal"
-  rm -rf -- "$folder/new/member/wal"
+  cp -a -- "$folder/wal" "$new_wal"
+  rm -rf -- "$folder/wal"
   sync
   mv -T -- "$new_wal" "$wal/member"
 fi
 sync
-mv -T -- "$folder/new/member" "$data/member"
+mv -T -- "$folder" "$data/member"
 sync

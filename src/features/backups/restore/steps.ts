@@ -56,7 +56,7 @@ export const restoreData: EtcdStep = {
   },
 }
 
-/** `up` ignores directories called `member.…`. restore.sh uses the same name. */
+/** `up` ignores directories called `member.…`. restore-data.sh uses the same name. */
 const folder = 'member.restoring'
 
 const directory: Omit<ObservedFile, 'owner' | 'group'> = { type: 'directory', mode: 0o700, size: 0, modifiedS: 0 }
