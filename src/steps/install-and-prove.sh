@@ -4,13 +4,21 @@
 . ../observe/use-member.sh
 
 other=$1 peer_cert=$2 peer_key=$3 sides=; shift 3
-forget() { for side in $sides; do rm -rf -- "$side"; done; }
+# The lock kills this script if the controller dies. Then no trap runs, and the lock removes what this note lists.
+note=${ed_lock_dir:+$ed_lock_dir/temps.$$.former}
+forget() { for side in $sides; do rm -rf -- "$side"; done; [ -z "$note" ] || rm -f -- "$note"; }
 trap forget EXIT
 trap 'exit 1' HUP INT TERM PIPE
 side_of() { side=${1%/*}/.former.etcd-deploy.$$; }
 for path do
   side_of "$path"
-  case " $sides " in *" $side "*) ;; *) rm -rf -- "$side"; mkdir -m 700 -- "$side"; sides="$sides $side" ;; esac
+  case " $sides " in
+    *" $side "*) ;;
+    *)
+      [ -z "$note" ] || printf '%s\n' "$side" >>"$note"
+      rm -rf -- "$side"; mkdir -m 700 -- "$side"; sides="$sides $side"
+      ;;
+  esac
   [ ! -e "$path" ] || ln -- "$path" "$side/" 2>/dev/null || cp -p -- "$path" "$side/"
 done
 install_files
