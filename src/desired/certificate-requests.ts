@@ -14,6 +14,7 @@ import { bytesContent, type DesiredFile } from './file.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { sourceAddresses, sourcesTowards } from '../observe/certificate-addresses.ts'
 import type { ReachedHost } from '../observe/state.ts'
+import { clientSubject } from './client-certificate.ts'
 
 export type NamedRequest = Omit<LeafRequest, 'notBefore'> & {
   name: string
@@ -44,11 +45,10 @@ export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, Reache
   const clients = Object.entries(tls.clients).map(([name, { cn, days, ...subject }]) => {
     return {
       ...common,
-      subject: { ...tls.subject, ...subject },
+      ...clientSubject(name, cn, { ...tls.subject, ...subject }),
       ...clientNames,
       kind: 'client' as const,
       name,
-      cn,
       days: days ?? tls.leafDays,
     }
   })

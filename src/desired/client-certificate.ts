@@ -1,5 +1,5 @@
 import { usageError } from '../base/errors.ts'
-import type { Cluster } from '../inventory/model.ts'
+import type { Cluster, Subject } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import type { IssueTimes, LeafRequest } from '../pki/leaf.ts'
@@ -8,7 +8,7 @@ import { sansOf } from '../pki/sans.ts'
 
 /** Options for a client certificate. Missing ones keep their current value. */
 export interface ClientWishes {
-  cn?: string
+  cn?: string | false
   org?: string
   san?: readonly string[]
   days?: number
@@ -31,8 +31,7 @@ export function clientRequest(
     const { cn, days, ...subject } = named
     return {
       ...common,
-      cn,
-      subject: { ...tls.subject, ...subject },
+      ...clientSubject(name, cn, { ...tls.subject, ...subject }),
       ...admitted([]),
       days: wishes.days ?? days ?? tls.leafDays,
     }
@@ -42,11 +41,18 @@ export function clientRequest(
   const sansBefore = before === undefined ? [] : [...before.dnsNames, ...before.ipAddresses]
   return {
     ...common,
-    cn: wishes.cn ?? cnBefore ?? name,
-    subject: { ...subject, ...(wishes.org !== undefined && { organization: wishes.org }) },
+    ...clientSubject(name, wishes.cn ?? (before === undefined ? name : (cnBefore ?? false)), {
+      ...subject,
+      ...(wishes.org !== undefined && { organization: wishes.org }),
+    }),
     ...admitted(wishes.san ?? sansBefore),
     days: wishes.days ?? tls.leafDays,
   }
+}
+
+/** Without a common name, OU names the client: many TLS libraries reject an empty subject, and people could not tell whose it is. */
+export function clientSubject(name: string, cn: string | false, subject: Subject): Pick<LeafRequest, 'cn' | 'subject'> {
+  return cn === false ? { cn: undefined, subject: { organizationalUnit: name, ...subject } } : { cn, subject }
 }
 
 export function refuseReserved(name: string): void {

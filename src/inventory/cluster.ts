@@ -2,6 +2,7 @@ import { checkSettings } from '../etcd/settings/settings.ts'
 import { checkVersion } from '../etcd/releases/versions.ts'
 import { canonicalAddress } from './address.ts'
 import type {
+  AuthOptions,
   BackupOptions,
   Binaries,
   BinariesSource,
@@ -17,6 +18,8 @@ import { parseJump } from './jump-text.ts'
 import { canonicalPath } from './paths/host-path.ts'
 import { localPath } from './paths/local-path.ts'
 import type {
+  Auth,
+  AuthUser,
   Backup,
   BinarySource,
   Cluster,
@@ -53,6 +56,7 @@ export function cluster(inventory: Inventory, warnings: string[], at: Surroundin
     service: serviceOf(inventory.service ?? {}),
     pki: pkiOf(inventory, at),
     ...(inventory.backup && { backup: backupOf(inventory.backup, inventory.service?.name ?? 'etcd', at) }),
+    ...(inventory.auth && { auth: authOf(inventory.auth, inventory.cluster, at) }),
     ...(deliveries.length > 0 && { deliveries }),
     concurrency,
     timeouts: timeoutsOf(timeouts ?? {}),
@@ -200,6 +204,23 @@ function backupOf(
     metricsDirectory: canonicalPath(metricsDirectory ?? '/var/lib/prometheus/node-exporter'),
     ...(copyWith !== undefined && { copyWith }),
     secrets: Object.fromEntries(sources),
+  }
+}
+
+function authOf({ root, roles = {}, users = {} }: AuthOptions, clusterName: string, at: Surroundings): Auth {
+  const label = (user: string): string => `password of etcd's user ${user} in ${clusterName}`
+  const rootPassword = secretSource(root?.password, label('root'), at)
+  return {
+    ...(rootPassword && { root: { password: rootPassword } }),
+    roles: Object.fromEntries(
+      Object.entries(roles).map(([name, role]) => [name, { read: [], write: [], readWrite: [], ...role }]),
+    ),
+    users: Object.fromEntries(
+      Object.entries(users).map(([name, user]): [string, AuthUser] => {
+        const password = user.password === 'keep' ? 'keep' : secretSource(user.password, label(name), at)
+        return [name, { roles: [...new Set(user.roles)], ...(password && { password }) }]
+      }),
+    ),
   }
 }
 

@@ -28,6 +28,33 @@ export interface Inventory {
   service?: ServiceOptions
   /** Backups that the hosts save by themselves. Default: none. */
   backup?: BackupOptions
+  /** Users and roles of etcd. Default: none, so every client may read and change all keys. */
+  auth?: AuthOptions
+}
+
+export interface AuthOptions {
+  /** The user root. etcd-deploy needs its password if no certificate is a login: with `tls.mode` `'server'` or `'off'`. */
+  root?: { password: SecretOption }
+  /** The keys that each role may read and write. The role `root` is built into etcd. */
+  roles?: Record<string, RoleOptions>
+  /** The users, by their names in etcd. */
+  users?: Record<string, UserOptions>
+}
+
+export interface RoleOptions {
+  read?: Keys[]
+  write?: Keys[]
+  readWrite?: Keys[]
+}
+
+/** A prefix (`''`: all keys), a single key, or the keys from `from` up to but without `to`. Without `to`, the range has no end. */
+export type Keys = string | { key: string } | { from: string; to?: string }
+
+export interface UserOptions {
+  /** Names in `auth.roles`, or `'root'`. */
+  roles: string[]
+  /** Default: none; the user logs in by a certificate with its name as common name. `'keep'`: the password that etcd has already. */
+  password?: SecretOption | 'keep'
 }
 
 export interface BackupOptions {
@@ -208,8 +235,8 @@ export interface TlsOptions {
 }
 
 export interface ClientCertificateOptions extends SubjectOptions {
-  /** Common name: the user in etcd, if its authentication is enabled. */
-  cn: string
+  /** Common name: the user in etcd, if its authentication is enabled. `false`: none, for clients of the JSON gateway with a password. */
+  cn: string | false
   /** Default: `leafDays`. */
   days?: number
   /** Installs the certificate on the machines of the client, and again after each renewal. */

@@ -82,4 +82,12 @@ const examples: Partial<Record<string, string>> = {
   gomaxprocs: '4',
   dropIn: "['CPUWeight=500']",
   'dropIn.*': "'CPUWeight=500'",
+  auth: "{ roles: { app: { readWrite: ['/app/'] } }, users: { app: { roles: ['app'] } } }",
+  'auth.root': "{ password: { env: 'ETCD_ROOT_PASSWORD' } }",
+  'auth.roles': "{ app: { readWrite: ['/app/'] } }",
+  'auth.users': "{ apiserver: { roles: ['root'] } }",
+  roles: "['root']",
+  read: "['/app/']",
+  write: "['/app/']",
+  readWrite: "['/app/']",
 }

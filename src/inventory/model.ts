@@ -1,6 +1,6 @@
 import type { FoundMember } from '../etcd/found-member.ts'
 import type { Secret } from '../base/secret.ts'
-import type { ClientCertificateOptions, SubjectOptions } from './define.ts'
+import type { ClientCertificateOptions, RoleOptions, SubjectOptions } from './define.ts'
 
 /** The inventory after all checks, with defaults and converted units. All code except the loader uses this form. */
 export interface Cluster {
@@ -15,6 +15,7 @@ export interface Cluster {
   service: Service
   pki: { dir: string; passphrase?: SecretSource }
   backup?: Backup
+  auth?: Auth
   /** Absent if no client has `deliver`. */
   deliveries?: Delivery[]
   concurrency: number
@@ -22,6 +23,19 @@ export interface Cluster {
   /** Absolute path of the inventory. Operation records are stored beside it. */
   file: string
   warnings: string[]
+}
+
+/** The users and roles that etcd must have, besides the user root and the role root. */
+export interface Auth {
+  root?: { password: SecretSource }
+  roles: Readonly<Record<string, Required<RoleOptions>>>
+  users: Readonly<Record<string, AuthUser>>
+}
+
+export interface AuthUser {
+  roles: readonly string[]
+  /** Absent: the user logs in by its certificate. `keep`: etcd has a password that etcd-deploy does not know. */
+  password?: SecretSource | 'keep'
 }
 
 /** Backups that the hosts save by themselves. */

@@ -1,6 +1,7 @@
 import type { Inventory } from './define.ts'
 import type { InventoryProblem } from './describe.ts'
 import { addressProblems } from './address-rules.ts'
+import { authProblems, authWarnings } from './auth-rules.ts'
 import { backupProblems, backupWarnings } from './backup-rules.ts'
 import { certificateFitProblems } from './certificate-fit.ts'
 import { deliveryProblems } from './delivery-rules.ts'
@@ -31,6 +32,7 @@ export function judge(inventory: Partly<Inventory>): Verdict {
       ...pathProblems(inventory),
       ...sourceProblems(inventory),
       ...backupProblems(inventory),
+      ...authProblems(inventory),
       ...deliveryProblems(inventory),
       ...transportProblems(inventory),
       ...lifetimeProblems(inventory.tls ?? {}),
@@ -45,6 +47,7 @@ export function judge(inventory: Partly<Inventory>): Verdict {
       ...withoutEffect(inventory.tls ?? {}),
       ...mirrorWarnings(inventory.binaries),
       ...backupWarnings(inventory),
+      ...authWarnings(inventory),
     ],
   }
 }

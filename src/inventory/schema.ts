@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { Settings } from '../etcd/settings/settings.ts'
 import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './address.ts'
+import { authNameProblem, keyProblem } from './auth-rules.ts'
 import { intervalS, timeoutProblem } from './duration.ts'
 import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'
 import { jumpProblem } from './jump-text.ts'
@@ -203,7 +204,7 @@ const tls = z.strictObject({
     .record(
       text(nameProblem),
       z.strictObject({
-        cn: text(subjectProblem(64)),
+        cn: z.union([text(subjectProblem(64)), z.literal(false)]),
         days: days.exactOptional(),
         ...subject,
         deliver: deliver.exactOptional(),
@@ -263,6 +264,50 @@ const backup = z.strictObject({
   secrets: z.record(text(nameProblem), storedSecret).exactOptional(),
 })
 
+const someKey = text((key) => (key === '' ? "is empty: the prefix '' stands for all keys" : keyProblem(key)))
+const keys = z.array(
+  z.union(
+    [
+      text(keyProblem),
+      z.strictObject({ key: someKey }),
+      z
+        .strictObject({ from: someKey, to: someKey.exactOptional() })
+        .check(
+          refused(({ from, to }) =>
+            to === undefined || Buffer.compare(Buffer.from(from), Buffer.from(to)) < 0
+              ? undefined
+              : 'contains no key: to must sort after from',
+          ),
+        ),
+    ],
+    "write a prefix such as '/service/', { key: '/one' } or { from: 'a', to: 'b' }",
+  ),
+)
+const authName = text(authNameProblem)
+const auth = z.strictObject({
+  root: z.strictObject({ password: secret }).exactOptional(),
+  roles: z
+    .record(
+      authName,
+      z.strictObject({ read: keys.exactOptional(), write: keys.exactOptional(), readWrite: keys.exactOptional() }),
+    )
+    .exactOptional(),
+  users: z
+    .record(
+      authName,
+      z.strictObject({
+        roles: z.array(authName),
+        password: z
+          .union(
+            [...secret.options, z.literal('keep')],
+            "never write a secret in the inventory: use 'prompt', { env: 'NAME' }, { file: 'path' } or 'keep'",
+          )
+          .exactOptional(),
+      }),
+    )
+    .exactOptional(),
+})
+
 /** The keys of an inventory, with checks for each value by itself. rules.ts checks whether values are valid together. */
 export const schema = z.strictObject({
   cluster: text(nameProblem),
@@ -279,6 +324,7 @@ export const schema = z.strictObject({
   paths: paths.exactOptional(),
   service: service.exactOptional(),
   backup: backup.exactOptional(),
+  auth: auth.exactOptional(),
 })
 
 function serialProblem(serial: string): string | undefined {

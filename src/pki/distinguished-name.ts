@@ -1,7 +1,7 @@
 import type { Subject } from '../inventory/model.ts'
 import { hexOf, signedFields, elements, type Element } from './der.ts'
 
-export type DistinguishedName = Subject & { cn?: string }
+export type DistinguishedName = Subject & { cn?: string | undefined }
 
 /**
  * The fields of a certificate's subject that an inventory can set. Node's `toLegacyObject` is no alternative: it ends the process if the

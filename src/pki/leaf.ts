@@ -14,7 +14,8 @@ export type LeafKind = 'server' | 'peer' | 'client'
 /** The properties of a new certificate. `sansOf` returns its names and addresses. */
 export interface LeafRequest extends Sans, IssueTimes {
   kind: LeafKind
-  cn: string
+  /** etcd's JSON gateway accepts a password only with a certificate that has no common name. */
+  cn: string | undefined
   subject: Subject
   key: KeyAlgorithm
   days: number

@@ -16,6 +16,7 @@ export function explain(cluster: Cluster, raw: unknown, source: string): Explain
     ...pathsOf(cluster, cluster.paths, find, isPreset ? [['paths']] : []),
     ...serviceOf(cluster, find),
     ...backupOf(cluster, find),
+    ...authOf(cluster, find),
     ...values(find, ['ssh'], { concurrency: cluster.concurrency }),
     ...cluster.nodes.flatMap((node) => explainNode(node, find)),
   ]
@@ -113,6 +114,28 @@ function backupOf({ backup }: Cluster, find: FindOrigin): Explained[] {
     }),
     ...values(find, ['backup', 'keep'], keep),
     ...values(find, ['backup', 'secrets'], Object.fromEntries(named) as Record<string, string>),
+  ]
+}
+
+function authOf({ auth }: Cluster, find: FindOrigin): Explained[] {
+  if (auth === undefined) return []
+  return [
+    ...values(find, ['auth', 'root'], { password: auth.root === undefined ? 'none' : secretText(auth.root.password) }),
+    ...Object.entries(auth.roles).flatMap(([name, role]) =>
+      Object.entries(role).map(([access, all]) =>
+        explained(
+          find,
+          ['auth', 'roles', name, access],
+          all.map((keys) => (typeof keys === 'string' && keys !== '' ? keys : JSON.stringify(keys))),
+        ),
+      ),
+    ),
+    ...Object.entries(auth.users).flatMap(([name, { roles, password = 'none' }]) =>
+      values(find, ['auth', 'users', name], {
+        roles,
+        password: typeof password === 'string' ? password : secretText(password),
+      }),
+    ),
   ]
 }
 

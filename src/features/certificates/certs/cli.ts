@@ -27,6 +27,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .description('issue or renew a client certificate, and write ca.crt, NAME.crt and NAME.key')
     .argument('<name>', 'name of the client; its settings under tls.clients in the inventory apply')
     .option('--cn <name>', 'common name, which is the etcd user if authentication is enabled (default: NAME)')
+    .option('--no-cn', 'no common name, for a client of the JSON gateway that logs in with a password')
     .option('--org <name>', 'organization')
     .option('--san <names>', 'DNS names and IP addresses, separated by commas', commas)
     .option('--days <days>', 'days until it expires (default: tls.leafDays of the inventory)')

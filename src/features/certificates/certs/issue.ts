@@ -8,7 +8,7 @@ import type { CommonOptions } from '../../../session/options.ts'
 import { daysOption } from './options.ts'
 
 export interface IssueOptions extends CommonOptions {
-  cn?: string
+  cn?: string | false
   org?: string
   san?: string[]
   days?: string
@@ -20,8 +20,9 @@ export function certsIssue(name: string, options: IssueOptions): Promise<ExitCod
     refuseName(name)
     const days = daysOption(options.days, '--days', 1)
     const { cn, org, san } = options
-    refuseSubject({ '--cn': cn, '--org': org })
-    const wishes = { ...(cn && { cn }), ...(org && { org }), ...(san && { san }), ...(days && { days }) }
+    if (cn === '') throw usageError('--cn is empty', 'for a certificate without a common name, use --no-cn')
+    refuseSubject({ '--cn': cn === false ? undefined : cn, '--org': org })
+    const wishes = { ...(cn !== undefined && { cn }), ...(org && { org }), ...(san && { san }), ...(days && { days }) }
     await issueClient(session, name, wishes, resolve(options.out ?? name))
     return exitCode.done
   })
