@@ -1,13 +1,14 @@
 import type { Feature } from '../../session/feature.ts'
-import { addRecover } from './cli.ts'
-import { operationName } from './operation-name.ts'
+import { addRecover, addSnapshotRestore } from './cli.ts'
+import { recoverName, replaceName, restoreName } from './operation-names.ts'
+
+const load = async () => (await import('./restore/recorded.ts')).recordedRestoration
 
 export const recovery: Feature = {
-  commands: [addRecover],
+  commands: [addSnapshotRestore, addRecover],
   operations: {
-    [operationName]: {
-      formsNewCluster: true,
-      load: async () => (await import('../backups/api.ts')).recordedRestoration,
-    },
+    [restoreName]: { formsNewCluster: true, insteadOfAbort: 'end the cluster: etcd-deploy down' },
+    [replaceName]: { formsNewCluster: true, load },
+    [recoverName]: { formsNewCluster: true, load },
   },
 }

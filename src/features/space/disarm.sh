@@ -9,4 +9,4 @@ refuse_corrupt() {
 }
 refuse_corrupt "$@"
 set -- yes "$@"
-. ../backups/restore/prove-writes.sh
+. ../recovery/restore/prove-writes.sh

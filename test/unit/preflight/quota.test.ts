@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { quotaProblems } from '../../../src/preflight/quota.ts'
-import { checkQuota } from '../../../src/features/backups/restore/snapshot-fits.ts'
+import { checkQuota } from '../../../src/features/recovery/restore/snapshot-fits.ts'
 import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { EtcdProvider } from '../../../src/session/etcd-provider.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'

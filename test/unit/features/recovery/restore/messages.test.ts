@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { lossText } from '../../../../../src/features/backups/snapshot/loss.ts'
-import { warnOfCount } from '../../../../../src/features/backups/restore/plan.ts'
-import { revisionsText } from '../../../../../src/features/backups/restore/revision.ts'
+import { lossText } from '../../../../../src/features/recovery/snapshot/loss.ts'
+import { warnOfCount } from '../../../../../src/features/recovery/restore/plan.ts'
+import { revisionsText } from '../../../../../src/features/recovery/restore/revision.ts'
 import { cluster, reading } from '../../../observe/samples.ts'
 
 test.each([

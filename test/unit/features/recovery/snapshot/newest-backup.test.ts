@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { newestOf } from '../../../../../src/features/backups/snapshot/newest-backup.ts'
+import { newestOf } from '../../../../../src/features/recovery/snapshot/newest-backup.ts'
 import type { BackupJson } from '../../../../../src/features/backups/stored/read-backups.ts'
-import { backupAt } from '../samples.ts'
+import { backupAt } from '../../backups/samples.ts'
 
 function backup(clusterId: string, day: number, suspect: string | null = null): BackupJson {
   return backupAt(`2026-12-${day}T00:00:00Z`, { clusterId, revision: day, suspect })

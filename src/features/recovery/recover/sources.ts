@@ -1,36 +1,34 @@
 import { existsSync, rmSync } from 'node:fs'
 import { resolve } from 'node:path'
 
-import type { Problem } from '../../engine/problem.ts'
-import { refuse } from '../../engine/refuse.ts'
-import { DeployError, usageError } from '../../base/errors.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { DeployError, usageError } from '../../../base/errors.ts'
 import {
   servedRevision,
   snapshotStatus,
   snapshotToRestore,
   type SnapshotToRestore,
-} from '../../etcd/snapshot/snapshot-status.ts'
-import type { NodeName } from '../../inventory/model.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
+} from '../../../etcd/snapshot/snapshot-status.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import { reached, type ObservedState } from '../../../observe/state.ts'
+import { checkRestore } from '../restore/checks.ts'
+import { copyDatabase, copyPath } from '../restore/copy-database.ts'
+import { copyWithChecksum, testFile } from '../restore/test-file.ts'
+import { isRead } from '../restore/snapshot-fits.ts'
+import { LiveSum } from '../restore/live-sum.ts'
+import { survivorsOf } from '../restore/members.ts'
+import type { DataFile } from '../restore/recorded.ts'
 import {
   backupRemarks,
-  checkRestore,
-  copyDatabase,
-  copyPath,
-  copyWithChecksum,
   fetchTested,
-  isRead,
-  LiveSum,
   newestGood,
   readBackups,
-  survivorsOf,
-  testFile,
   unpackedSnapshot,
   type BackupJson,
-  type DataFile,
-} from '../backups/api.ts'
-import type { Session } from '../../session/session.ts'
-import { withLocks } from '../../session/with-locks.ts'
+} from '../../backups/api.ts'
+import type { Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
 import { chooseSource, sourceText, type Source } from './choose.ts'
 import { settleSurvivors } from './survivors.ts'
 

@@ -3,7 +3,7 @@
 # has stopped changing. Arguments: database, seconds without a change, seconds for a start, then those of use-member.sh.
 
 database=$1 needed=$2 patience=$3; shift 3
-. ../../observe/use-member.sh
+. ../../../observe/use-member.sh
 
 cannot_run() {
   journalctl -u "$unit" -n 200 --no-pager -o cat 2>/dev/null | grep -iE 'panic|fatal|refusing| C \|' | tail -n 1 | cut -c1-400 >&2

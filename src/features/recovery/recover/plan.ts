@@ -1,51 +1,42 @@
-import { quoteFileName } from '../../base/quote.ts'
-import type { Problem } from '../../engine/problem.ts'
-import { refuse } from '../../engine/refuse.ts'
-import { refusedError, type DeployError } from '../../base/errors.ts'
-import type { ObservedState } from '../../observe/state.ts'
-import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../observe/v2-keys.ts'
-import { checkDeletedData } from '../../preflight/data/deleted.ts'
-import { firstProblems } from '../../preflight/first-problems.ts'
-import { abortLine } from '../../preflight/unfinished.ts'
-import { notConfirmed } from '../../session/confirm.ts'
-import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
-import type { Found, Plan } from '../../session/operation/run.ts'
-import { namedInventory } from '../../session/options.ts'
+import { quoteFileName } from '../../../base/quote.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { refusedError, type DeployError } from '../../../base/errors.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
+import { checkDeletedData } from '../../../preflight/data/deleted.ts'
+import { firstProblems } from '../../../preflight/first-problems.ts'
+import { abortLine } from '../../../preflight/unfinished.ts'
+import { notConfirmed } from '../../../session/confirm.ts'
+import { forgetStopped, reportGone } from '../../../session/forget-ended.ts'
+import type { Found, Plan } from '../../../session/operation/run.ts'
+import { namedInventory } from '../../../session/options.ts'
+import { checkGone, checkSilent, confirmGone, namedGone } from '../restore/gone.ts'
+import { checkOldMembers, warnOfReplaced } from '../restore/old-cluster.ts'
+import { checkRestore } from '../restore/checks.ts'
+import { checkSameCa, presentClusterId, updateOlderPki } from '../restore/older-pki.ts'
+import { formCluster } from '../restore/form.ts'
 import {
-  checkGone,
-  checkOldMembers,
-  checkRestore,
-  checkSameCa,
-  checkSilent,
-  confirmGone,
-  formCluster,
   goneOption,
   isRaised,
-  namedGone,
-  namesOf,
-  presentClusterId,
-  raiseFor,
   recordOf,
   refuseLiveRun,
   reportNewCluster,
-  rescueWrites,
-  restorationOf,
-  revisionsText,
-  situationOf,
-  updateOlderPki,
   warnOfCount,
-  warnOfReplaced,
   withoutGoneNodes,
-  type Restoration,
-  type Situation,
-} from '../backups/api.ts'
-import type { Session } from '../../session/session.ts'
+} from '../restore/plan.ts'
+import { namesOf } from '../restore/members.ts'
+import { raiseFor, revisionsText } from '../restore/revision.ts'
+import { rescueWrites } from '../restore/start-over.ts'
+import { restorationOf, type Restoration } from '../restore/recorded.ts'
+import { situationOf, type Situation } from '../restore/situation.ts'
+import type { Session } from '../../../session/session.ts'
 import { checkHostsAreLeft, checkNoLeader, checkQuorumIsLost, checkSameRecovery, checkStillStopped } from './checks.ts'
 import { noChoice, sourceText } from './choose.ts'
 import type { RecoverOptions } from './command.ts'
 import { expectedData } from './expected-data.ts'
 import { findSources, takeNewest } from './sources.ts'
-import { operationName } from './operation-name.ts'
+import { recoverName } from '../operation-names.ts'
 
 export async function planRecovery(whole: Session, options: RecoverOptions, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)
@@ -61,7 +52,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
   const skipHashCheck = options.skipHashCheck === true
   const unproven = skipHashCheck ? ' --skip-hash-check' : ''
   const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}`
-  const record = await recordOf(whole, found, now, { name: operationName, finish, args: { from } })
+  const record = await recordOf(whole, found, now, { name: recoverName, finish, args: { from } })
   return {
     record,
     check: async () => {

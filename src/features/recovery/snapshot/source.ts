@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 
 import { usageError } from '../../../base/errors.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
-import { unpackedSnapshot } from './unpack.ts'
+import { unpackedSnapshot } from '../../backups/api.ts'
 
 /** A snapshot on the controller. */
 export interface Source {

@@ -4,17 +4,17 @@ import {
   checkQuorumIsLost,
   checkSameRecovery,
   checkStillStopped,
-} from '../../../../src/features/recovery/checks.ts'
-import type { Problem } from '../../../../src/engine/problem.ts'
-import { DeployError } from '../../../../src/base/errors.ts'
-import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '../../../../src/observe/state.ts'
-import { checkClusterId } from '../../../../src/preflight/data/other-cluster.ts'
-import { beginOperation } from '../../../../src/session/operation/record.ts'
-import { checkGoneNames, checkSilent, checkStillConnected } from '../../../../src/features/backups/restore/gone.ts'
-import { missingMembers, namesOf, oldMembers } from '../../../../src/features/backups/restore/members.ts'
-import { remainderOf } from '../../../../src/features/backups/restore/old-cluster.ts'
-import { isUntouched } from '../../../../src/features/backups/restore/recorded.ts'
-import { away, cluster, etcd, host, stopped } from '../../observe/samples.ts'
+} from '../../../../../src/features/recovery/recover/checks.ts'
+import type { Problem } from '../../../../../src/engine/problem.ts'
+import { DeployError } from '../../../../../src/base/errors.ts'
+import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '../../../../../src/observe/state.ts'
+import { checkClusterId } from '../../../../../src/preflight/data/other-cluster.ts'
+import { beginOperation } from '../../../../../src/session/operation/record.ts'
+import { checkGoneNames, checkSilent, checkStillConnected } from '../../../../../src/features/recovery/restore/gone.ts'
+import { missingMembers, namesOf, oldMembers } from '../../../../../src/features/recovery/restore/members.ts'
+import { remainderOf } from '../../../../../src/features/recovery/restore/old-cluster.ts'
+import { isUntouched } from '../../../../../src/features/recovery/restore/recorded.ts'
+import { away, cluster, etcd, host, stopped } from '../../../observe/samples.ts'
 
 const of = cluster()
 const directory: ObservedFile = { type: 'directory', mode: 0o700, owner: 'etcd', group: 'etcd', size: 0, modifiedS: 0 }

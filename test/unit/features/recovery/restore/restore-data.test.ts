@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { shellFile } from '../../../../../src/base/shell-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../steps/local-script.ts'
 
-const script = shellFile(import.meta.url, '../../../../../src/features/backups/restore/restore-data.sh')
+const script = shellFile(import.meta.url, '../../../../../src/features/recovery/restore/restore-data.sh')
 
 const etcdutl = `[ "$3" != --help ] || exit 0
 member=\${4#--data-dir=}/member

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { keyChanges, LiveSum } from '../../../../../src/features/backups/restore/live-sum.ts'
+import { keyChanges, LiveSum } from '../../../../../src/features/recovery/restore/live-sum.ts'
 
 /** `a=1` puts a key, `a` deletes it. */
 function liveOf(...history: string[]): LiveSum {

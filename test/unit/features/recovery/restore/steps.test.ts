@@ -3,16 +3,16 @@ import playbook from '../../../../../playbooks/up.ts'
 import { allWaves } from '../../../../../src/engine/plan.ts'
 import { hasMemberData } from '../../../../../src/observe/member-data.ts'
 import { isHealthy } from '../../../../../src/observe/members.ts'
-import { checkNoCluster, checkSameSnapshot } from '../../../../../src/features/backups/snapshot/restore-checks.ts'
+import { checkNoCluster, checkSameSnapshot } from '../../../../../src/features/recovery/snapshot/restore-checks.ts'
 import {
   checkAuth,
   checkQuota,
   checkSnapshotFits,
   checkSnapshotVersion,
-} from '../../../../../src/features/backups/restore/snapshot-fits.ts'
+} from '../../../../../src/features/recovery/restore/snapshot-fits.ts'
 import { reached, type ObservedState } from '../../../../../src/observe/state.ts'
 import { initialCluster } from '../../../../../src/etcd/urls.ts'
-import { checkSameMembers } from '../../../../../src/features/backups/restore/situation.ts'
+import { checkSameMembers } from '../../../../../src/features/recovery/restore/situation.ts'
 import { cluster, host, stopped, unit } from '../../../observe/samples.ts'
 import { desiredState } from '../../../desired/samples.ts'
 import { errorsOf } from '../../../errors-of.ts'

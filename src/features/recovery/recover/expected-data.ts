@@ -1,8 +1,9 @@
-import { compareVersions } from '../../etcd/releases/versions.ts'
-import { pushedVersion } from '../../observe/pushed-version.ts'
-import { reached, type ObservedState } from '../../observe/state.ts'
-import { largestDatabase, type SnapshotFacts } from '../backups/api.ts'
-import type { Session } from '../../session/session.ts'
+import { compareVersions } from '../../../etcd/releases/versions.ts'
+import { pushedVersion } from '../../../observe/pushed-version.ts'
+import { reached, type ObservedState } from '../../../observe/state.ts'
+import { largestDatabase } from '../restore/database-sizes.ts'
+import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
+import type { Session } from '../../../session/session.ts'
 import { readable, type Found } from './sources.ts'
 
 /** Describes the data that `recover` will restore, as far as this is possible before the survivors are stopped. */

@@ -1,4 +1,4 @@
-import { refusedError, type DeployError } from '../../base/errors.ts'
+import { refusedError, type DeployError } from '../../../base/errors.ts'
 
 /** Data from which the new cluster can be formed. Its raft term is of no use here, as that rises with every failed election. */
 export interface Source {

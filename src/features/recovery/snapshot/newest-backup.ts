@@ -1,7 +1,6 @@
 import { refuse } from '../../../engine/refuse.ts'
 import { refusedError, usageError } from '../../../base/errors.ts'
-import { backupRemarks, newestGood } from '../stored/choose-backup.ts'
-import { readBackups, type BackupJson } from '../stored/read-backups.ts'
+import { backupRemarks, newestGood, readBackups, type BackupJson } from '../../backups/api.ts'
 import { unreachable } from '../../../session/connect.ts'
 import type { Session } from '../../../session/session.ts'
 

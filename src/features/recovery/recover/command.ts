@@ -1,10 +1,10 @@
-import type { ExitCode } from '../../base/errors.ts'
-import { observeHosts } from '../../observe/hosts.ts'
-import { runOperation, type OperationOptions } from '../../session/operation/run.ts'
-import { keepingOldCluster, remainderOf } from '../backups/api.ts'
-import { withSession } from '../../session/session.ts'
+import type { ExitCode } from '../../../base/errors.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
+import { runOperation, type OperationOptions } from '../../../session/operation/run.ts'
+import { keepingOldCluster, remainderOf } from '../restore/old-cluster.ts'
+import { withSession } from '../../../session/session.ts'
 import { planRecovery } from './plan.ts'
-import { operationName } from './operation-name.ts'
+import { recoverName } from '../operation-names.ts'
 
 export interface RecoverOptions extends OperationOptions {
   /** Names of members, separated by commas. */
@@ -18,7 +18,7 @@ export interface RecoverOptions extends OperationOptions {
  * used: it keeps the cluster ID, and some releases drop applied entries with it (etcd issue 14009).
  */
 export function recover(options: RecoverOptions): Promise<ExitCode> {
-  const name = operationName
+  const name = recoverName
   return withSession({ command: name, countsMembers: true }, options, (session) =>
     runOperation(session, options, {
       name,

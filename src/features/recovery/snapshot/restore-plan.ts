@@ -9,7 +9,7 @@ import { checkSnapshotFits, isRead } from '../restore/snapshot-fits.ts'
 import { firstProblems } from '../../../preflight/first-problems.ts'
 import { mayBeLost } from '../../../preflight/lost-host.ts'
 import { unreachableProblems } from '../../../preflight/unreachable.ts'
-import { fetchTested } from '../stored/fetch-backup.ts'
+import { fetchTested } from '../../backups/api.ts'
 import { forgetStopped } from '../../../session/forget-ended.ts'
 import type { Found, Plan } from '../../../session/operation/run.ts'
 import { namedInventory } from '../../../session/options.ts'
@@ -38,7 +38,7 @@ import { chooseBackup } from './newest-backup.ts'
 import { checkHostsAreFree, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
 import type { Given, Source } from './source.ts'
-import { replaceName, restoreName } from './operation-names.ts'
+import { replaceName, restoreName } from '../operation-names.ts'
 
 export async function planRestore(whole: Session, options: RestoreOptions, given: Given, found: Found): Promise<Plan> {
   await refuseLiveRun(whole)

@@ -8,7 +8,7 @@ import { observeHosts } from '../../../observe/hosts.ts'
 import { isHealthy, isLeader } from '../../../observe/members.ts'
 import { reachedHosts } from '../../../observe/state.ts'
 import { isRead } from './snapshot-fits.ts'
-import { testBeforeRestore, testRestore, type Tested } from '../stored/test-restore.ts'
+import { testBeforeRestore, testRestore, type Tested } from '../../backups/api.ts'
 import type { Session } from '../../../session/session.ts'
 
 /**
