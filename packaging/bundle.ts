@@ -50,7 +50,7 @@ const featureApis: Plugin = {
  * inventory imports is what the program runs with. One level deep: from a chunk `../index.js` is the entry, as it is in src/.
  */
 await build({
-  input: { main: 'src/cli/main.ts', index: 'src/index.ts' },
+  input: { main: 'src/cli/main.ts', index: 'src/index.ts', 'snapshot-worker': 'src/etcd/snapshot/worker.ts' },
   platform: 'node',
   logLevel: 'warn',
   plugins: [shellFiles, withoutParts, featureApis, thirdPartyLicenses('licenses.txt')],

@@ -87,6 +87,7 @@ async function applyToHost<S>(applier: Applier, name: string, changes: Numbered<
         const state = changes[index]?.change.stateOf?.(line)
         if (state !== undefined) progress({ state })
       },
+      onProgress: (done, total) => progress({ done, total, unit: 'bytes' }),
       onUpload: (done, total) => {
         // Files are sent before their change begins.
         if (changes[current]?.change.script.files !== undefined) progress({ done, total, unit: 'bytes' })

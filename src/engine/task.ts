@@ -1,17 +1,20 @@
 import type { Emit } from './events.ts'
 
-/** Does some work on the controller, and reports its beginning and its end. */
+/** Receives the bytes that are done, and their total. */
+export type OnProgress = (done: number, total: number) => void
+
+/** Does some work outside of a wave, and reports its beginning, its progress and its end. */
 export async function task<T>(
   emit: Emit,
-  { id, what }: { id: string; what: string },
-  work: () => Promise<T>,
+  { id, what, host = '' }: { id: string; what: string; host?: string },
+  work: (onProgress: OnProgress) => Promise<T>,
 ): Promise<T> {
   const begunMs = performance.now()
   const end = (outcome: 'done' | 'failed'): void =>
     emit({ type: 'task-end', id, what, outcome, durationMs: Math.round(performance.now() - begunMs) })
   emit({ type: 'task-begin', id, what })
   try {
-    const result = await work()
+    const result = await work((done, total) => emit({ type: 'progress', id, host, what, done, total, unit: 'bytes' }))
     end('done')
     return result
   } catch (error) {

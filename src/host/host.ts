@@ -72,7 +72,7 @@ export interface RunOptions {
   /** The purpose of the command, for --verbose and errors, such as 'read the host'. */
   what: string
   signal: AbortSignal
-  /** The deadline for the whole command. Progress of an upload extends it. */
+  /** The deadline for the whole command. Progress extends it: of an upload, of `stdoutTo`, or of `report_growth`. */
   timeoutMs: number
   /** With `stop`, the default, the blocks after a failed one do not run. */
   afterFailure?: 'stop' | 'continue'
@@ -81,6 +81,10 @@ export interface RunOptions {
   onLine?: (index: number, line: string) => void
   /** Receives the number of bytes of file content sent so far, and their total. */
   onUpload?: (sent: number, total: number) => void
+  /** Receives what a script reports after `report_growth TOTAL PATH`: the bytes by which that file or directory has grown. */
+  onProgress?: (done: number, total: number) => void
+  /** Bytes that a single block without files reads from descriptor 3. They have no end, so the script must know their number. */
+  input?: AsyncIterable<Uint8Array>
   /** Receives stdout instead of the result, for example a snapshot. Only with a single block without files: under sudo, both need the one private pipe. */
   stdoutTo?: (chunk: Uint8Array) => void
   /**

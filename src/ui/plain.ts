@@ -5,10 +5,26 @@ import { asksForChanges, phraseOf } from './phrases.ts'
 import type { Renderer } from './renderer.ts'
 import { summaryLines } from './summary.ts'
 import { clean, cleanLine } from './text.ts'
+import { msLeft, sinceOf, type Since } from './time-left.ts'
+import { secondsText } from './units.ts'
 
 type Progress = Extract<RunEvent, { type: 'progress' }>
 
-const numbersEveryMs = 10_000
+/** A task or change that is running. */
+interface Step {
+  name: string | undefined
+  begunMs: number
+  /** When its next line is due. */
+  dueMs: number
+  /** The state that was printed last. */
+  state?: string | undefined
+  amount?: Since & { done: number; total: number | undefined }
+}
+
+const firstMs = 5000
+const everyMs = 10_000
+/** Hosts report their progress once a second. */
+const graceMs = 2000
 
 /** The output for logs and pipes: one line with the time for each event. */
 export function plainRenderer(
@@ -16,7 +32,8 @@ export function plainRenderer(
   options: { colors: Colors; verbose: boolean; now?: () => number },
 ): Renderer {
   const { colors, verbose, now = Date.now } = options
-  const lastShown = new Map<string, { atMs: number; state: string | undefined }>()
+  const steps = new Map<string, Step>()
+  const timer = setInterval(printSilentSteps, 1000).unref()
   const printDiffs = diffPrinter(colors, 200)
   let command = ''
 
@@ -25,14 +42,32 @@ export function plainRenderer(
     write(`${colors.dim(time)} ${text}\n`)
   }
 
-  /** Always shows a new state, but bytes and changed numbers within a state only every ten seconds. */
-  function isNews({ id, state }: Progress): boolean {
-    const last = lastShown.get(id) ?? { atMs: now(), state: undefined }
-    const hasNewWords = state !== undefined && wordsIn(state) !== wordsIn(last.state ?? '')
-    const hasChanged = state === undefined || state !== last.state
-    const due = hasNewWords || (hasChanged && now() - last.atMs >= numbersEveryMs)
-    if (due || !lastShown.has(id)) lastShown.set(id, { atMs: now(), state })
-    return due
+  /** Always shows a new state. Shows bytes and changed numbers within a state first after five seconds, then every ten. */
+  function printProgress(event: Progress): void {
+    const { id, state, done, total } = event
+    const step = steps.get(id) ?? begun()
+    steps.set(id, step)
+    if (done !== undefined) step.amount = { done, total, ...sinceOf(step.amount, event, now()) }
+    const hasNewWords = state !== undefined && wordsIn(state) !== wordsIn(step.state ?? '')
+    const hasChanged = state === undefined || state !== step.state
+    if (!hasNewWords && !(hasChanged && now() >= step.dueMs)) return
+    step.dueMs = now() + everyMs
+    step.state = state ?? step.state
+    const left = state === undefined && step.amount !== undefined ? msLeft(step.amount, now()) : undefined
+    print(colors.dim(cleanLine(`${phraseOf(event)}${left === undefined ? '' : `, ${secondsText(left)} left`}`)))
+  }
+
+  function begun(name?: string): Step {
+    return { name, begunMs: now(), dueMs: now() + firstMs }
+  }
+
+  /** Without this, a log would not show whether a step that cannot be measured still runs. */
+  function printSilentSteps(): void {
+    for (const step of steps.values()) {
+      if (step.name === undefined || now() < step.dueMs + graceMs) continue
+      step.dueMs = now() + everyMs
+      print(colors.dim(cleanLine(`${step.name}: still running after ${secondsText(now() - step.begunMs)}`)))
+    }
   }
 
   return {
@@ -42,7 +77,10 @@ export function plainRenderer(
         if (asksForChanges(command)) for (const line of summaryLines(event.exitCode, event.summary, colors)) print(line)
         return
       }
-      if (event.type === 'progress' && !isNews(event)) return
+      if (event.type === 'progress') return printProgress(event)
+      if (event.type === 'task-begin') steps.set(event.id, begun(event.what))
+      if (event.type === 'change-begin') steps.set(event.id, begun(`${event.host}: ${event.what}`))
+      if (event.type === 'task-end' || event.type === 'change-end') steps.delete(event.id)
       if (event.type === 'command' && !verbose) return
       const phrase = phraseOf(event)
       if (phrase === undefined) return
@@ -57,7 +95,9 @@ export function plainRenderer(
       if (event.type === 'note') for (const line of event.lines ?? []) write(`${clean(line)}\n`)
     },
     aside: (work) => work(),
-    close: () => Promise.resolve(),
+    async close() {
+      clearInterval(timer)
+    },
   }
 }
 
@@ -68,7 +108,7 @@ function wordsIn(state: string): string {
 function colored(event: RunEvent, phrase: string, colors: Colors): string {
   if (event.type === 'warning') return colors.yellow(phrase)
   if ('outcome' in event && event.outcome === 'failed') return colors.red(phrase)
-  if (event.type === 'command' || event.type === 'progress') return colors.dim(phrase)
+  if (event.type === 'command') return colors.dim(phrase)
   if (event.type === 'stage-begin') return colors.bold(phrase)
   return phrase
 }

@@ -1,5 +1,3 @@
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-
 import { Database, type Element } from './bbolt.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
@@ -14,29 +12,10 @@ export interface KeysHash {
 }
 
 /**
- * Hashes all keys and values of a snapshot. etcd has no tool for this before 3.6, and that of 3.6 panics if a key has a lease. Undefined if
- * this code cannot read the file, or if it has too many keys.
+ * Hashes all keys and values of a snapshot. etcd has no tool for this before 3.6, and that of 3.6 panics if a key has a lease. etcd hashes all
+ * revisions after the last compaction, and of the earlier ones those that are the present value of a key. Throws `BrokenDatabase`.
  */
-export function keysHashOf(file: string): KeysHash | undefined {
-  const descriptor = openSync(file, 'r')
-  const read: ReadBytes = (position, length) => {
-    const bytes = new Uint8Array(length)
-    if (readSync(descriptor, bytes, 0, length, position) < length) throw new BrokenDatabase('it is incomplete')
-    return bytes
-  }
-  try {
-    const { size } = fstatSync(descriptor)
-    return keysHash(read, size - (size % 512))
-  } catch (error) {
-    if (error instanceof BrokenDatabase) return undefined
-    throw error
-  } finally {
-    closeSync(descriptor)
-  }
-}
-
-/** etcd hashes all revisions after the last compaction, and of the earlier ones those that are the present value of a key. */
-function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
+export function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
   const each = (desired: string, take: (element: Element) => void): void => {
     const database = new Database(read, readMeta(read, sizeBytes))
     for (const { name, bucket } of bucketsOf(database)) if (name === desired) database.each(bucket, take)

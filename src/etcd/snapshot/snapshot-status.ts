@@ -1,12 +1,16 @@
-import { createHash } from 'node:crypto'
-import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { fstatSync } from 'node:fs'
 
-import { usageError, DeployError, exitCode } from '../../base/errors.ts'
 import { BrokenDatabase } from './bbolt-bytes.ts'
-import { packedFormat, packedStartBytes } from './packed-format.ts'
-import { compactedRevision, snapshotContents, type OnRevision, type SnapshotContents } from './snapshot-contents.ts'
-import { snapshotSummer } from './snapshot-sum.ts'
+import { bytesOf } from './file-bytes.ts'
+import type { Report, SummedRevision } from './jobs.ts'
+import { knownFacts } from './known-facts.ts'
+import { runJob } from './run-job.ts'
+import { compactedRevision, type SnapshotContents } from './snapshot-contents.ts'
+import { glanceAt, notProven, withSnapshotFile, type OpenFile } from './snapshot-file.ts'
+import type { KeysHash } from './snapshot-hash.ts'
+import { pageBytes, sumBytes } from './snapshot-sum.ts'
+
+export type { SummedRevision } from './jobs.ts'
 
 export interface SnapshotStatus extends SnapshotContents {
   /** Absolute path. */
@@ -23,26 +27,49 @@ export interface SnapshotStatus extends SnapshotContents {
 export type SnapshotToRestore = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> &
   Partial<SnapshotContents>
 
-export function snapshotToRestore(file: string, options: { skipHashCheck?: boolean }): SnapshotToRestore {
-  return opening(file, (path, descriptor) => {
-    const proof = proofOf(path, descriptor, options)
-    try {
-      return { ...proof, ...contentsOf(descriptor, proof) }
-    } catch (error) {
-      if (proof.isProven && error instanceof BrokenDatabase) return proof
-      throw error
-    }
+export interface ReadOptions {
+  /** Accepts a file without checksum. */
+  skipHashCheck?: boolean
+  signal?: AbortSignal
+  onProgress?: (done: number, total: number) => void
+  onRevision?: (revision: SummedRevision) => void
+}
+
+export function snapshotToRestore(file: string, options: ReadOptions): Promise<SnapshotToRestore> {
+  return withSnapshotFile(file, async (open) => {
+    const { proof, contents } = await read(open, options)
+    if (!(contents instanceof BrokenDatabase)) return { ...proof, ...contents }
+    if (proof.isProven) return proof
+    throw contents
   })
 }
 
-/** Reads a snapshot on the controller: verifies its checksum, then reads its contents. `skipHashCheck`: accept a file without checksum. */
-export function snapshotStatus(
+/** Reads a snapshot on the controller: verifies its checksum, and reads its contents. */
+export function snapshotStatus(file: string, options: ReadOptions = {}): Promise<SnapshotStatus> {
+  return withSnapshotFile(file, async (open) => {
+    const { proof, contents } = await read(open, options)
+    if (contents instanceof BrokenDatabase) throw contents
+    return { ...proof, ...contents }
+  })
+}
+
+/** Returns undefined if this code cannot read the file, or if it has too many keys. */
+export function keysHashOf(
   file: string,
-  options: { skipHashCheck?: boolean; onRevision?: OnRevision } = {},
-): SnapshotStatus {
-  return opening(file, (path, descriptor) => {
-    const proof = proofOf(path, descriptor, options)
-    return { ...proof, ...contentsOf(descriptor, proof, options.onRevision) }
+  { signal, onProgress }: Pick<ReadOptions, 'signal' | 'onProgress'> = {},
+): Promise<KeysHash | undefined> {
+  return withSnapshotFile(file, async ({ descriptor }) => {
+    const { size } = fstatSync(descriptor)
+    const input = { descriptor, sizeBytes: size - (size % pageBytes) }
+    // After a compaction, the job needs two passes.
+    const onReport = (report: Report): void =>
+      void ('readBytes' in report && onProgress?.(report.readBytes % size, size))
+    try {
+      return (knownFacts(descriptor).keysHash ??= await runJob('keysHash', input, { signal, onReport }))
+    } catch (error) {
+      if (error instanceof BrokenDatabase) return undefined
+      throw error
+    }
   })
 }
 
@@ -52,126 +79,62 @@ export function servedRevision({
   revision,
   totalSizeBytes,
 }: Pick<SnapshotStatus, 'file' | 'revision' | 'totalSizeBytes'>): number {
-  return opening(file, (_, descriptor) =>
-    Math.max(
-      1,
-      revision,
-      compactedRevision((position, length) => exactly(descriptor, position, length), totalSizeBytes),
-    ),
+  return glanceAt(file, ({ descriptor }) =>
+    Math.max(1, revision, compactedRevision(bytesOf(descriptor), totalSizeBytes)),
   )
 }
 
-function proofOf(path: string, descriptor: number, { skipHashCheck = false }: { skipHashCheck?: boolean }) {
+/** Computes the checksum and reads the contents side by side, unless this run knows them already. */
+async function read(open: OpenFile, { skipHashCheck = false, signal, onProgress, onRevision }: ReadOptions) {
+  const { path, descriptor } = open
+  const known = knownFacts(descriptor)
   const { size: sizeBytes } = fstatSync(descriptor)
-  const isProven = !skipHashCheck || sizeBytes % pageBytes === sumBytes
-  const { sha256 } = isProven ? proven(path, descriptor, sizeBytes) : { sha256: sumOf(descriptor, sizeBytes) }
-  return { file: path, sizeBytes, sha256, isProven }
-}
-
-function contentsOf(
-  descriptor: number,
-  { sizeBytes, isProven }: Pick<SnapshotStatus, 'sizeBytes' | 'isProven'>,
-  onRevision?: OnRevision,
-): SnapshotContents {
-  const read = (position: number, length: number): Uint8Array => exactly(descriptor, position, length)
-  return snapshotContents(read, isProven ? sizeBytes - sumBytes : sizeBytes, onRevision)
-}
-
-function opening<T>(file: string, work: (path: string, descriptor: number) => T): T {
-  const path = resolve(file)
-  const descriptor = opened(path)
-  try {
-    return work(path, descriptor)
-  } catch (error) {
-    if (error instanceof BrokenDatabase) throw noSnapshot(path, error.message, foreign)
-    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
-    throw unreadable(path, error)
-  } finally {
-    closeSync(descriptor)
-  }
-}
-
-const sumBytes = 32
-const chunkBytes = 1024 * 1024
-const pageBytes = 512
-
-const another = 'use another snapshot (etcd-deploy snapshot save), or copy this one again from its original location'
-const foreign =
-  'check that this is the right file: snapshots are written by etcd-deploy snapshot save or etcdctl snapshot save'
-
-function opened(path: string): number {
-  try {
-    // Check this first, as opening a named pipe would wait for a writer.
-    if (statSync(path).isFile()) return openSync(path, 'r')
-  } catch (error) {
-    throw unreadable(path, error, exitCode.usage)
-  }
-  throw usageError(`${path} is not a file`, databaseIn(path) ?? 'name the snapshot itself')
-}
-
-/** The data directory of a member contains a database that can be restored like a snapshot. */
-function databaseIn(directory: string): string | undefined {
-  const database = ['member/snap/db', 'snap/db', 'db']
-    .map((path) => join(directory, path))
-    .find((path) => existsSync(path))
-  return database && `name the database of the member: ${database} --skip-hash-check`
-}
-
-function proven(path: string, descriptor: number, sizeBytes: number): { sha256: string } {
-  const sum = snapshotSummer()
-  for (const chunk of chunksOf(descriptor, sizeBytes)) sum.add(chunk)
-  const checked = sum.end()
-  if (!('broken' in checked)) return checked
-  throw noSnapshot(path, ...(why(path, descriptor, sizeBytes) ?? [checked.broken, another]))
-}
-
-function sumOf(descriptor: number, sizeBytes: number): string {
-  const sum = createHash('sha256')
-  for (const chunk of chunksOf(descriptor, sizeBytes)) sum.update(chunk)
-  return sum.digest('hex')
-}
-
-function* chunksOf(descriptor: number, sizeBytes: number): Generator<Uint8Array> {
-  for (let at = 0; at < sizeBytes; at += chunkBytes) yield exactly(descriptor, at, Math.min(chunkBytes, sizeBytes - at))
-}
-
-/** Recognises files that are not snapshots by their first bytes. Returns undefined if the file may be a damaged snapshot. */
-function why(path: string, descriptor: number, sizeBytes: number): [message: string, next: string] | undefined {
-  if (sizeBytes === 0) return ['it is empty', another]
-  const start = exactly(descriptor, 0, Math.min(sizeBytes, packedStartBytes))
-  const packed = packedFormat(start, path)
-  if (packed !== undefined) return [`it is ${packed.is}`, packed.next]
-  const magic = Buffer.from(start.subarray(16, 20)).toString('hex')
-  if (magic !== 'edda0ced' && magic !== 'ed0cdaed') return ['it does not begin like a snapshot of etcd', foreign]
-  if (sizeBytes % pageBytes !== 0) return undefined
-  return [
-    'it has no SHA-256 at its end: it is either incomplete or a copy of a member’s own file (member/snap/db), which cannot be verified',
-    `${another}; --skip-hash-check accepts such a copy, at your own risk`,
-  ]
-}
-
-function exactly(descriptor: number, position: number, length: number): Uint8Array {
-  const bytes = new Uint8Array(length)
-  for (let have = 0; have < length;) {
-    const more = readSync(descriptor, bytes, have, length - have, position + have)
-    if (more === 0) throw new BrokenDatabase('the file became shorter while it was read')
-    have += more
-  }
-  return bytes
-}
-
-function noSnapshot(path: string, why: string, next: string): DeployError {
-  return new DeployError({ message: `${path} is not a valid snapshot: ${why}`, tried: `read ${path}`, next })
-}
-
-function unreadable(path: string, error: unknown, code: DeployError['exitCode'] = exitCode.failed): DeployError {
-  const { code: reason, message } = error as NodeJS.ErrnoException
-  const isMissing = reason === 'ENOENT' || reason === 'ENOTDIR'
-  return new DeployError({
-    message: isMissing ? `there is no file ${path}` : `${path} cannot be read`,
-    ...(isMissing ? {} : { answered: message }),
-    next: isMissing ? 'check the path' : 'check that this user may read the file, and that the disk works',
-    exitCode: code,
-    cause: error,
+  const hasSum = sizeBytes % pageBytes === sumBytes
+  const isProven = !skipHashCheck || hasSum
+  if (isProven && !hasSum)
+    throw notProven(open, sizeBytes, `its size, ${sizeBytes} bytes, is not that of a complete snapshot`)
+  const stop = new AbortController()
+  const readBytes = { sum: known.sum === undefined ? 0 : sizeBytes, contents: 0 }
+  const optionsOf = (job: keyof typeof readBytes) => ({
+    signal: signal === undefined ? stop.signal : AbortSignal.any([signal, stop.signal]),
+    onReport(report: Report): void {
+      if ('revisions' in report)
+        for (const each of report.revisions) onRevision?.({ ...each, key: Buffer.from(each.key, 'latin1') })
+      else {
+        readBytes[job] = report.readBytes
+        onProgress?.(Math.min(readBytes.sum, readBytes.contents), sizeBytes)
+      }
+    },
   })
+
+  async function verify(): Promise<string> {
+    const { broken, sha256 } = (known.sum ??= await runJob('sum', { descriptor, sizeBytes }, optionsOf('sum')))
+    if (isProven && broken !== undefined) throw notProven(open, sizeBytes, broken)
+    return sha256
+  }
+
+  async function walk(): Promise<SnapshotContents | BrokenDatabase> {
+    const listsRevisions = onRevision !== undefined
+    const input = { descriptor, sizeBytes: isProven ? sizeBytes - sumBytes : sizeBytes, listsRevisions }
+    try {
+      if (known.contents === undefined || listsRevisions)
+        known.contents = await runJob('contents', input, optionsOf('contents'))
+      return known.contents
+    } catch (error) {
+      // A wrong checksum is the better explanation.
+      if (error instanceof BrokenDatabase) return error
+      throw error
+    } finally {
+      readBytes.contents = sizeBytes
+    }
+  }
+
+  const both = [verify(), walk()] as const
+  try {
+    const [sha256, contents] = await Promise.all(both)
+    return { proof: { file: path, sizeBytes, sha256, isProven }, contents }
+  } finally {
+    stop.abort()
+    await Promise.allSettled(both)
+  }
 }

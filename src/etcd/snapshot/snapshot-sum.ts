@@ -1,40 +1,44 @@
 import { createHash } from 'node:crypto'
 
-const sumBytes = 32
+export const sumBytes = 32
 /** Smallest page size of bbolt. A complete snapshot consists of whole pages and the checksum. */
-const pageBytes = 512
+export const pageBytes = 512
 
-/** The SHA-256 of a valid snapshot, or why it is invalid. */
-export type SnapshotSum = { sha256: string } | { broken: string }
-
-export interface SnapshotSummer {
-  add(chunk: Uint8Array): void
-  sizeBytes(): number
-  end(): SnapshotSum
+export interface SnapshotSum {
+  sizeBytes: number
+  /** SHA-256 of the whole file. */
+  sha256: string
+  /** SHA-256 that the file has after `sha256` was appended, which turns a member's own file into a snapshot. */
+  sha256WithSum: string
+  /** Why the file is not a complete snapshot. */
+  broken?: string
 }
 
-/** Verifies the SHA-256 at the end of a snapshot. etcd's own `snapshot status` ignores it, and so misses changed bytes. */
-export function snapshotSummer(): SnapshotSummer {
-  const data = createHash('sha256')
-  const whole = createHash('sha256')
-  let size = 0
-  // The last bytes read so far may be the checksum.
-  let tail: Buffer = Buffer.alloc(0)
-  return {
-    add(chunk) {
-      whole.update(chunk)
-      size += chunk.length
-      const joined = Buffer.concat([tail, chunk])
-      const clear = Math.max(0, joined.length - sumBytes)
-      data.update(joined.subarray(0, clear))
-      tail = Buffer.from(joined.subarray(clear))
-    },
-    sizeBytes: () => size,
-    end() {
-      if (size <= sumBytes || size % pageBytes !== sumBytes)
-        return { broken: `its size, ${size} bytes, is not that of a complete snapshot` }
-      if (!data.digest().equals(tail)) return { broken: 'its content does not match the SHA-256 at its end' }
-      return { sha256: whole.digest('hex') }
-    },
-  }
+/**
+ * Verifies the SHA-256 at the end of a snapshot. etcd's own `snapshot status` ignores it, and so misses changed bytes. `sizes` are those of
+ * the file while it grows. `fill` reads into a buffer.
+ */
+export function snapshotSum(
+  fill: (buffer: Uint8Array, position: number) => void,
+  sizes: Iterable<number>,
+): SnapshotSum {
+  const hash = createHash('sha256')
+  const buffer = Buffer.allocUnsafe(1024 * 1024)
+  let [at, sizeBytes] = [0, 0]
+  for (sizeBytes of sizes)
+    // The last bytes may be the checksum.
+    while (at < sizeBytes - sumBytes) {
+      const chunk = buffer.subarray(0, sizeBytes - sumBytes - at)
+      fill(chunk, at)
+      hash.update(chunk)
+      at += chunk.length
+    }
+  const tail = buffer.subarray(0, sizeBytes - at)
+  fill(tail, at)
+  const matches = hash.copy().digest().equals(tail)
+  const whole = hash.update(tail).copy().digest()
+  const sum = { sizeBytes, sha256: whole.toString('hex'), sha256WithSum: hash.update(whole).digest('hex') }
+  if (sizeBytes <= sumBytes || sizeBytes % pageBytes !== sumBytes)
+    return { ...sum, broken: `its size, ${sizeBytes} bytes, is not that of a complete snapshot` }
+  return matches ? sum : { ...sum, broken: 'its content does not match the SHA-256 at its end' }
 }

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import { task } from '../../engine/task.ts'
 import { snapshotStatus } from '../../etcd/snapshot/snapshot-status.ts'
 import { fetchBackup, type BackupJson } from '../backups/api.ts'
 import type { Session } from '../../session/session.ts'
@@ -28,7 +29,9 @@ export async function largestPrefixes(
   try {
     await (backup === undefined ? takeSnapshot(session, file) : fetchBackup(session, backup, file))
     const prefixes = new Prefixes()
-    const { revision } = snapshotStatus(file, { onRevision: prefixes.add })
+    const { revision } = await task(session.emit, { id: 'keys', what: 'count the keys' }, (onProgress) =>
+      snapshotStatus(file, { onRevision: prefixes.add, onProgress, signal: session.signal }),
+    )
     return { backup: backup?.name ?? null, revision, prefixes: prefixes.largest(20) }
   } finally {
     await rm(folder, { recursive: true, force: true })

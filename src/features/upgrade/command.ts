@@ -51,9 +51,9 @@ export function upgrade(release: string | undefined, options: OperationOptions):
 
 /** Returns the cluster with the new release. It refuses unsupported version steps before it reports invalid settings. */
 async function clusterAt(session: Session, release: string): Promise<Cluster> {
-  const { cluster } = await withRelease(session, release).catch((error: unknown) => {
+  const { cluster } = await withRelease(session, release).catch(async (error: unknown) => {
     const [from, to] = [session.cluster.version, parseVersion(release)]
-    if (to !== undefined) refuse(session, checkPath(from, to, savedSnapshot(session, { from, to })))
+    if (to !== undefined) refuse(session, checkPath(from, to, await savedSnapshot(session, { from, to })))
     throw error
   })
   return cluster
@@ -194,8 +194,8 @@ async function checkBegin(
   await refuseEarly(desired, observed, { ...upgrading, operation: allowed() })
   for (const message of cluster.warnings) emit({ type: 'warning', message })
   const problems = await firstProblems([
-    () => [
-      ...checkUpgrade(cluster, observed, savedSnapshot(desired, way)),
+    async () => [
+      ...checkUpgrade(cluster, observed, await savedSnapshot(desired, way)),
       ...(isNamed ? [] : checkOutdated(cluster, observed)),
     ],
     () => checkV2Keys(desired, way, observed),

@@ -6,21 +6,23 @@ import type { UpgradePath } from './upgrade-path.ts'
 import type { Session } from '../../session/session.ts'
 
 /** If only a restore leads back to a release, finds the newest valid snapshot that a command has saved of its minor version. */
-export function savedSnapshot({ cluster, state }: Session, { from, to }: UpgradePath): string | undefined {
+export async function savedSnapshot(
+  { cluster, state }: Session,
+  { from, to }: UpgradePath,
+): Promise<string | undefined> {
   if (atLeast(to, '3.5') || atLeast(to, minorSeries(from))) return undefined
   const folder = state.snapshotFolder()
   const names = readdirSync(folder).filter(
     (name) => /^(.+)-\d{4}-\d\d-\d\dT[\d-]+Z\.db$/.exec(name)?.[1] === cluster.name,
   )
-  return names
-    .toSorted()
-    .map((name) => join(folder, name))
-    .findLast((file) => isOf(to, file))
+  const files = names.toSorted().map((name) => join(folder, name))
+  for (const file of files.toReversed()) if (await isOf(to, file)) return file
+  return undefined
 }
 
-function isOf(release: string, file: string): boolean {
+async function isOf(release: string, file: string): Promise<boolean> {
   try {
-    const { clusterVersion } = snapshotStatus(file)
+    const { clusterVersion } = await snapshotStatus(file)
     return clusterVersion !== null && sameSeries(clusterVersion, release)
   } catch {
     return false

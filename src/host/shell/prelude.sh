@@ -13,6 +13,29 @@ ed_nl='
 ed_mark() { printf '%s %s\n' "$ed_nonce" "$*"; }
 ed_done() { ed_mark 'done'; printf '%s done\n' "$ed_nonce" >&2; }
 
+# Reports each second by how many of $1 bytes the file or directory $2 has grown, until `end_report` or the end of the calling shell. Call it
+# where stdout is not redirected. For /proc/PID, it reports what that process has read or mapped. Small amounts are not worth the processes.
+report_growth() {
+  end_report
+  [ "$1" -ge 16777216 ] || return 0
+  read -r ed_caller _ </proc/self/stat
+  ed_measure "$2"
+  (
+    exec 2>/dev/null 3<&- 8<&- 9<&-
+    ed_first=$ed_bytes
+    while sleep 1 >/dev/null && ed_measure "$2" && [ -d "/proc/$ed_caller" ]; do ed_mark grown $((ed_bytes - ed_first)) "$1"; done
+  ) &
+  ed_reporter=$!
+}
+# Shells report every other signal on stderr.
+end_report() { [ -z "${ed_reporter:-}" ] || kill -s PIPE "$ed_reporter" 2>/dev/null || :; ed_reporter=; }
+ed_measure() {
+  case $1 in
+  /proc/*) ed_bytes=$(($(sed -n 's/^rchar://p; s/^RssFile:\(.*\)kB/+\1*1024/p' "$1/io" "$1/status" 2>/dev/null || :) + 0)) ;;
+  *) ed_bytes=$(du -sb -- "$1" 2>/dev/null) || :; ed_bytes=${ed_bytes%%[!0-9]*}; ed_bytes=${ed_bytes:-0} ;;
+  esac
+}
+
 # Removes temporary files of killed runs: the process whose ID is in the file's name no longer exists.
 ed_sweep() {
   for ed_file in "$1"/.*.etcd-deploy.*; do

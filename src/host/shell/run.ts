@@ -4,7 +4,7 @@ import type { Shell } from './shell.ts'
 import { blockOutput, stdoutLimitBytes } from './block-output.ts'
 import { composeRun, composeScript } from './compose.ts'
 import { lockLost, noPrivatePipe, tooMuchOutput } from './failures.ts'
-import { sentTotal, uploadAll } from './upload.ts'
+import { sendInput, sentTotal, uploadAll } from './upload.ts'
 import { talk, type Listener } from './talk.ts'
 import { composeGuard } from './lock-script.ts'
 
@@ -12,6 +12,8 @@ import { composeGuard } from './lock-script.ts'
 export async function runBlocks(shell: Shell, blocks: readonly Script[], options: RunOptions): Promise<RunResult> {
   if (options.stdoutTo !== undefined && (blocks.length !== 1 || blocks[0]?.files !== undefined))
     throw new TypeError('stdoutTo needs a single block without files')
+  if (options.input !== undefined && (blocks.length !== 1 || blocks[0]?.files !== undefined || options.stdoutTo))
+    throw new TypeError('input needs a single block without files and without stdoutTo')
   const startedMs = performance.now()
   const attempt = { host: shell.host, target: shell.target, what: options.what }
   const nonce = randomBytes(16).toString('hex')
@@ -20,27 +22,41 @@ export async function runBlocks(shell: Shell, blocks: readonly Script[], options
   let sent = 0
   const onSent = (bytes: number): void => options.onUpload?.((sent += bytes), total)
   const guard = options.fence === undefined ? '' : composeGuard(options.fence)
-  const hasFiles = blocks.some(({ files = [] }) => files.length > 0)
+  const hasFiles = options.input !== undefined || blocks.some(({ files = [] }) => files.length > 0)
   const carries = options.stdoutTo === undefined ? hasFiles && 'files' : 'output'
   const beside = (shell.usesSudo && carries) || undefined
   const script = composeScript(nonce, composeRun(blocks, options.afterFailure ?? 'stop', guard), beside)
 
   let hasPipe = true
   let code: number | undefined
+  let grown = 0
   try {
     const listener: Listener = {
-      data: output.data,
+      data: (bytes, talking) => {
+        if (options.stdoutTo !== undefined) talking.progress()
+        output.data(bytes)
+      },
       mark: ([word, first, second], talking) => {
         const index = Number(first)
         if (word === 'block') output.begin(index)
         else if (word === 'end') output.end(index, Number(second))
         else if (word === 'fenced') talking.fail(lockLost(attempt))
         else if (word === 'no-pipe') hasPipe = false
+        else if (word === 'grown') {
+          const [done, whole] = [Number(first), Number(second)]
+          if (!Number.isSafeInteger(done) || !Number.isSafeInteger(whole)) return
+          if (done > grown) talking.progress()
+          grown = done
+          options.onProgress?.(Math.max(0, Math.min(done, whole)), whole)
+        }
       },
     }
     const heard = await talk(shell, options, script, nonce, listener, beside)
     // The files follow the script immediately, as each question of the host would cost a round trip.
-    void heard.sent.then(() => uploadAll(blocks, heard.send, onSent)).catch(heard.fail)
+    const { input } = options
+    void heard.sent
+      .then(() => (input === undefined ? uploadAll(blocks, heard.send, onSent) : sendInput(input, heard.send)))
+      .catch(heard.fail)
     await heard.done
     heard.close()
     if (!hasPipe) throw noPrivatePipe(attempt, heard.stderr())

@@ -22,12 +22,14 @@ export interface Talk {
   sent: Promise<unknown>
   stderr(): string
   send: (bytes: Uint8Array) => Promise<boolean>
+  /** Starts the deadline again. */
+  progress: () => void
   fail: (error: unknown) => void
   close: () => void
 }
 
 export interface Listener {
-  data: (bytes: Buffer) => void
+  data: (bytes: Buffer, talk: Talk) => void
   mark: (words: string[], talk: Talk) => void
 }
 
@@ -78,6 +80,7 @@ export async function talk(
     sent: send(beside === undefined ? script : scriptFrame(script)),
     stderr,
     send,
+    progress,
     fail: (error) => {
       failed = true
       settle()
@@ -87,7 +90,7 @@ export async function talk(
     close: () => process.close(),
   }
   const parse = frameParser(nonce, {
-    data: (bytes) => startup.hasBegun() && listener.data(bytes),
+    data: (bytes) => startup.hasBegun() && listener.data(bytes, heard),
     mark: (words) => {
       if (words[0] === 'begin') startup.begin()
       else if (words[0] === 'done') marked = true

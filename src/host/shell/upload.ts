@@ -32,6 +32,14 @@ export async function uploadAll(
   }
 }
 
+/** Stops if the connection has ended. */
+export async function sendInput(
+  input: AsyncIterable<Uint8Array>,
+  send: (bytes: Uint8Array) => Promise<boolean>,
+): Promise<void> {
+  for await (const bytes of input) if (!(await inChunks(bytes, send, () => {}))) return
+}
+
 /** Files up to this size, such as binaries, are read once for all hosts. Larger ones are streamed: a snapshot may not fit into memory. */
 const readWholeBytes = 64 * 1024 * 1024
 

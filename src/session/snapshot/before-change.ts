@@ -22,6 +22,6 @@ export async function snapshotBeforeChange(
   }
   const time = new Date().toISOString().replaceAll(/[:.]/g, '-')
   const path = join(session.state.snapshotFolder(), `${cluster.name}-${time}.db`)
-  const { file } = await takeSnapshot(session, path, without)
+  const { file } = await takeSnapshot(session, path, { without, resumes: true })
   emit({ type: 'note', message: `snapshot saved: ${file}` })
 }

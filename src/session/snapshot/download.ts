@@ -1,14 +1,17 @@
 import { randomBytes } from 'node:crypto'
 
 import type { Emit } from '../../engine/events.ts'
-import { DeployError } from '../../base/errors.ts'
 import { runScript } from '../../engine/run-script.ts'
+import type { OnProgress } from '../../engine/task.ts'
 import { snapshotToRestore } from '../../etcd/snapshot/snapshot-status.ts'
-import { snapshotSummer } from '../../etcd/snapshot/snapshot-sum.ts'
 import type { Host } from '../../host/host.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
-import { createSnapshotFile } from './local-file.ts'
-import { exitNoSpace, parseHeader, removeScript, saveScript, type SnapshotHeader } from './save-script.ts'
+import { largeBytes, stallMs } from '../transfer/pieces.ts'
+import { receiveSnapshot, type GrowingFile, type Received } from '../transfer/receive.ts'
+import { damaged, saveFailed } from './failures.ts'
+import { partName } from './interrupted.ts'
+import { fetchKept, saveAndFetch, type Kept } from './large.ts'
+import { parseHeader, removeScript, saveScript, saveTimeoutMs } from './save-script.ts'
 
 export interface SavedSnapshot {
   /** The absolute path. */
@@ -25,99 +28,84 @@ export interface SavedSnapshot {
 export interface Download {
   cluster: Cluster
   signal: AbortSignal
-  emit?: Emit
+  emit: Emit
   node: Node
   host: Host
   sizeBytes: number
   file: string
-  onProgress(done: number, total: number): void
+  onProgress: OnProgress
+  /** The ID of the cluster, if a later run may resume this download. */
+  resumableIn?: string | undefined
+  /** The snapshot of an interrupted download, instead of a new one. */
+  resumed?: Kept | undefined
 }
-
-/** The longest pause after the first byte, so that a dead network does not block the run for hours. */
-const stallMs = 60_000
-/** The slowest expected disk of a host. */
-const saveBytesPerMs = 2000
-const longestMs = 24 * 3_600_000
 
 export async function download(request: Download): Promise<SavedSnapshot> {
-  const { cluster, node, host, sizeBytes, file, onProgress } = request
-  const token = randomBytes(8).toString('hex')
-  const saveTimeoutMs = 60_000 + sizeBytes / saveBytesPerMs
-  const local = createSnapshotFile(file)
-  const stalled = stallWatch(host.name, 2 * saveTimeoutMs)
-  const sum = snapshotSummer()
-  let header: SnapshotHeader | undefined
-  const split = headerSplitter((line) => {
-    header = parseHeader(line)
-    if (header === undefined) throw unreadable(host, `its first line is not a header: ${line.slice(0, 200)}`)
+  const { emit, signal, node, host, sizeBytes } = request
+  const kept = request.resumed ?? { token: randomBytes(8).toString('hex') }
+  const received = await receive(request, kept, request.resumed !== undefined || sizeBytes >= largeBytes)
+  const { notRead } = kept.header ?? {}
+  // The host of a member that another tool has set up may have no etcdutl at our path.
+  const revision = kept.header?.revision ?? (await snapshotToRestore(received.file, { signal })).revision
+  const { file, ...rest } = received
+  const saved = { file, member: node.name, revision, ...rest }
+  if (notRead === undefined) return saved
+  emit({
+    type: 'warning',
+    host: host.name,
+    message: `the snapshot is complete, but may be damaged: etcd's snapshot status ${notRead}`,
+    next: [`test it: etcd-deploy snapshot test ${file}`],
   })
+  return { ...saved, notRead }
+}
+
+async function receive(request: Download, kept: Kept, isLarge: boolean): Promise<Received> {
+  const { node, host, resumableIn, resumed } = request
+  const resumesAs = isLarge && resumableIn !== undefined ? partName(resumableIn, kept.token, node.name) : undefined
+  let staysOnHost = false
+  const canResume = (): boolean => (staysOnHost = kept.header !== undefined)
+  const fetch = resumed !== undefined ? fetchKept : isLarge ? saveAndFetch : saveAndPrint
   try {
-    const result = await runScript(host, saveScript({ cluster, node, sizeBytes, saveTimeoutMs, token }), {
-      what: 'save a snapshot',
-      signal: AbortSignal.any([request.signal, stalled.signal]),
-      timeoutMs: longestMs,
-      stdoutTo: (chunk) => {
-        stalled.alive()
-        const bytes = split(chunk)
-        if (bytes.length === 0) return
-        local.write(bytes)
-        sum.add(bytes)
-        onProgress(sum.sizeBytes(), header?.sizeBytes ?? 0)
-      },
+    const receiving = { ...request, resumesAs, canResume, damaged: (why: string) => damaged(host, why) }
+    const received = await receiveSnapshot(receiving, async (local) => {
+      await fetch(request, kept, local)
+      if (kept.header?.sizeBytes !== local.sizeBytes())
+        throw damaged(host, `${local.sizeBytes()} bytes arrived of ${kept.header?.sizeBytes ?? 'an unknown number'}`)
     })
-    if (result.code !== 0) throw saveFailed(host, result.code, result.stderr)
-    if (header === undefined || header.sizeBytes !== sum.sizeBytes())
-      throw unreadable(host, `${sum.sizeBytes()} bytes arrived of ${header?.sizeBytes ?? 'an unknown number'}`)
-    const checked = sum.end()
-    if ('broken' in checked) throw unreadable(host, checked.broken)
-    local.keep()
-    const { notRead } = header
-    // The host of a member that another tool has set up may have no etcdutl at our path.
-    const revision = header.revision ?? snapshotToRestore(local.path, {}).revision
-    const saved = { file: local.path, member: node.name, revision, sizeBytes: sum.sizeBytes(), sha256: checked.sha256 }
-    if (notRead === undefined) return saved
-    request.emit?.({
-      type: 'warning',
-      host: host.name,
-      message: `the snapshot is complete, but may be damaged: etcd's snapshot status ${notRead}`,
-      next: [`test it: etcd-deploy snapshot test ${local.path}`],
-    })
-    return { ...saved, notRead }
+    if (isLarge) await removeOnHost(request, kept)
+    return received
   } catch (error) {
-    local.discard()
-    await removeOnHost(cluster, host, token)
+    if (!staysOnHost) await removeOnHost(request, kept)
     throw error
-  } finally {
-    stalled.stop()
   }
 }
 
-/** The script removes its own directory, unless it was killed. */
-async function removeOnHost(cluster: Cluster, host: Host, token: string): Promise<void> {
+/** A small snapshot needs only one command, which removes it from the host unless it is killed. */
+async function saveAndPrint(request: Download, kept: Kept, local: GrowingFile): Promise<void> {
+  const { host, signal, sizeBytes, onProgress } = request
+  const split = headerSplitter((line) => {
+    const header = parseHeader(line)
+    if (header === undefined) throw damaged(host, `its first line is not a header: ${line.slice(0, 200)}`)
+    kept.header = header
+  })
+  const result = await runScript(host, saveScript({ ...request, token: kept.token }), {
+    what: 'save a snapshot',
+    signal,
+    timeoutMs: 2 * saveTimeoutMs(sizeBytes) + stallMs,
+    stdoutTo: (chunk) => {
+      const bytes = split(chunk)
+      if (bytes.length === 0) return
+      local.write(bytes)
+      onProgress(local.sizeBytes(), kept.header?.sizeBytes ?? 0)
+    },
+  })
+  if (result.code !== 0) throw saveFailed(host, result)
+}
+
+/** If this fails, the snapshot expires, or the next one removes it. */
+async function removeOnHost({ cluster, host }: Download, { token }: Kept): Promise<void> {
   const options = { what: 'remove the snapshot from the host', signal: AbortSignal.timeout(5000), timeoutMs: 5000 }
   await runScript(host, removeScript(cluster, token), options).catch(() => {})
-}
-
-function stallWatch(host: string, firstMs: number): { signal: AbortSignal; alive(): void; stop(): void } {
-  const controller = new AbortController()
-  const late = (): void =>
-    controller.abort(
-      new DeployError({
-        message: 'the download of the snapshot has stalled',
-        host,
-        tried: 'receive the snapshot',
-        next: 'check the network to the host and its load, then try again',
-      }),
-    )
-  let timer = setTimeout(late, firstMs)
-  return {
-    signal: controller.signal,
-    alive() {
-      clearTimeout(timer)
-      timer = setTimeout(late, stallMs)
-    },
-    stop: () => clearTimeout(timer),
-  }
 }
 
 const longestHeaderBytes = 4096
@@ -135,26 +123,4 @@ function headerSplitter(onHeader: (line: string) => void): (chunk: Uint8Array) =
     before = undefined
     return rest
   }
-}
-
-function saveFailed(host: Host, code: number, stderr: string): DeployError {
-  const full = code === exitNoSpace
-  return new DeployError({
-    message: full ? 'this host has no space for a snapshot' : 'etcd could not save a snapshot',
-    host: host.name,
-    tried: 'etcdctl snapshot save',
-    answered: stderr.trim() === '' ? `exit status ${code}` : stderr,
-    next: full
-      ? 'free space on the file system of /var/lib/etcd-deploy on this host'
-      : 'check the members: etcd-deploy status',
-  })
-}
-
-function unreadable(host: Host, why: string): DeployError {
-  return new DeployError({
-    message: `the snapshot is damaged: ${why}`,
-    host: host.name,
-    tried: 'check the downloaded snapshot',
-    next: 'no file was saved; try again, and if it fails again, check the disk of this host',
-  })
 }

@@ -5,6 +5,7 @@ import { layoutOf } from '../../etcd/layout.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { timeForSize } from '../../base/time-for-size.ts'
 
 /** The line before the data. */
 export interface SnapshotHeader {
@@ -20,29 +21,34 @@ export interface SnapshotRequest {
   node: Node
   /** The size of the member's database. */
   sizeBytes: number
-  /** The time for etcd to write the snapshot on its host. */
-  saveTimeoutMs: number
   /** Part of the directory's name on the host, to find it again. */
   token: string
+  /** The snapshot stays on the host, instead of being printed. */
+  stays?: true
 }
 
-/**
- * Saves a snapshot on the host, prints the header and the data, and removes the snapshot. Exit status 3 means that there is not enough
- * space, 4 that etcd failed.
- */
-export function saveScript({ cluster, node, sizeBytes, saveTimeoutMs, token }: SnapshotRequest): Script {
+export function saveScript({ cluster, node, sizeBytes, token, stays }: SnapshotRequest): Script {
   const at = layoutOf(cluster)
   const neededKiB = Math.ceil(sizeBytes / 1024) + spareKiB
-  const numbers = [String(neededKiB), String(Math.ceil(saveTimeoutMs / 1000))]
-  return { text: save, args: [...memberAccess(cluster, node), at.etcdutl, at.stateDir, token, ...numbers] }
+  const numbers = [neededKiB, Math.ceil(saveTimeoutMs(sizeBytes) / 1000), sizeBytes].map(String)
+  return {
+    text: save,
+    args: [...memberAccess(cluster, node), at.etcdutl, at.stateDir, token, ...numbers, stays ? expire : ''],
+  }
 }
 
-/** Removes the snapshot if the script was killed. */
+/** The time for etcd to write the snapshot on its host. Its tool gets the same again to read it. */
+export function saveTimeoutMs(sizeBytes: number): number {
+  return 60_000 + timeForSize(sizeBytes)
+}
+
+export function findKeptScript(cluster: Cluster, token: string): Script {
+  return { text: findKept, args: [layoutOf(cluster).stateDir, token] }
+}
+
 export function removeScript(cluster: Cluster, token: string): Script {
   return { text: remove, args: [layoutOf(cluster).stateDir, token] }
 }
-
-export const exitNoSpace = 3
 
 /** Leaves some free space on the disk of the host. */
 const spareKiB = 64 * 1024
@@ -66,5 +72,9 @@ function asJson(text: string): unknown {
 }
 
 const save = shellFile(import.meta.url, './save.sh')
+
+const expire = shellFile(import.meta.url, './expire.sh')
+
+const findKept = shellFile(import.meta.url, './find-kept.sh')
 
 const remove = shellFile(import.meta.url, './remove.sh')

@@ -3,7 +3,9 @@ import { hostOf } from '../../engine/observe.ts'
 import { task } from '../../engine/task.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'
 import { download, type SavedSnapshot } from './download.ts'
-import { refuseExisting } from './local-file.ts'
+import { interruptedDownload } from './interrupted.ts'
+import { refuseExisting } from '../transfer/part-files.ts'
+import { durationText } from '../../ui/units.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import { DeployError } from '../../base/errors.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -13,19 +15,36 @@ import { warnOfV2Keys } from '../../observe/v2-keys.ts'
 
 export type { SavedSnapshot } from './download.ts'
 
+export interface SnapshotOptions {
+  /** A member whose data may be damaged. */
+  without?: string | undefined
+  /** Resumes an interrupted download into the same directory. That snapshot lacks the writes since. */
+  resumes?: true
+}
+
 /** Saves a snapshot from the healthiest member into a new local file. The file is created only after the snapshot was verified. */
 export async function takeSnapshot(
   context: ObserveContext,
   file: string,
-  /** A member whose data may be damaged. */
-  without?: string,
+  { without, resumes }: SnapshotOptions = {},
 ): Promise<SavedSnapshot & { mayLackWrites?: true }> {
   refuseExisting(file)
   const { connections } = context
   const { cluster, observed } = await observeMembers(context)
   const nodes = cluster.nodes.filter((node) => node.name !== without)
-  const { mayLackWrites, ...from } = healthiest({ ...cluster, nodes }, observed)
-  const { name } = from.node
+  const { mayLackWrites, clusterId, ...from } = healthiest({ ...cluster, nodes }, observed)
+  const resumableIn = resumes && !mayLackWrites ? clusterId : undefined
+  const interrupted =
+    resumableIn === undefined
+      ? undefined
+      : await interruptedDownload({ ...context, cluster: { ...cluster, nodes } }, resumableIn, file)
+  const node = nodes.find((each) => each.name === interrupted?.node) ?? from.node
+  const { name } = node
+  if (interrupted !== undefined)
+    context.emit({
+      type: 'note',
+      message: `the snapshot is that of an interrupted run, and has the data of ${durationText(1000 * interrupted.ageS)} ago`,
+    })
   if (mayLackWrites)
     context.emit({
       type: 'warning',
@@ -33,11 +52,9 @@ export async function takeSnapshot(
     })
   warnOfV2Keys(context, observed)
   const host = hostOf(connections, name)
-  const named = { id: 'snapshot', what: `save a snapshot through ${name}` }
-  const onProgress = (done: number, total: number): void =>
-    context.emit({ type: 'progress', ...named, host: host.name, done, total, unit: 'bytes' })
-  const saved = await task(context.emit, named, () =>
-    download({ ...context, cluster, ...from, host, file, onProgress }),
+  const named = { id: 'snapshot', what: `save a snapshot through ${name}`, host: host.name }
+  const saved = await task(context.emit, named, (onProgress) =>
+    download({ ...context, cluster, ...from, node, host, file, onProgress, resumableIn, resumed: interrupted?.kept }),
   )
   return mayLackWrites ? { ...saved, mayLackWrites } : saved
 }
@@ -45,6 +62,7 @@ export async function takeSnapshot(
 interface Choice {
   node: Node
   sizeBytes: number
+  clusterId: string
   /** Without quorum, a member cannot know whether it has the last writes. */
   mayLackWrites: boolean
 }
@@ -63,7 +81,8 @@ export function healthiest(cluster: Cluster, observed: ObservedState): Choice {
     .toSorted((a, b) => Number(isLeader(a.on)) - Number(isLeader(b.on)) || applied(b.on) - applied(a.on))
   const best = voters.find(({ on }) => isHealthy(on)) ?? voters[0]
   if (best === undefined) throw noVoter(cluster, observed)
-  return { node: best.node, sizeBytes: best.status.dbSizeBytes, mayLackWrites: !isHealthy(best.on) }
+  const { dbSizeBytes: sizeBytes, clusterId } = best.status
+  return { node: best.node, sizeBytes, clusterId, mayLackWrites: !isHealthy(best.on) }
 }
 
 function applied(on: ReachedHost): number {

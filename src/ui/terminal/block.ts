@@ -1,3 +1,5 @@
+import type { Since } from '../time-left.ts'
+
 /** The content of the live view: one stage, or the events outside of stages. */
 export interface Block {
   /** Not set outside of stages. */
@@ -28,13 +30,10 @@ export interface Row extends Span {
   error?: string
 }
 
-export interface Progress {
+export interface Progress extends Since {
   state?: string
   done?: number
   total?: number
-  /** The time of the first progress event, from which the remaining time is computed. */
-  sinceMs: number
-  sinceDone: number
 }
 
 export interface Remark {

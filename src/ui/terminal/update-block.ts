@@ -1,5 +1,6 @@
 import type { RunEvent } from '../../engine/events.ts'
 import { phraseOf } from '../phrases.ts'
+import { sinceOf } from '../time-left.ts'
 import type { Block, Line, Row } from './block.ts'
 
 /** Updates the block after an event. Ignores events that the live view does not show: locks, operation records and commands. */
@@ -18,7 +19,7 @@ export function updateBlock(block: Block, event: RunEvent, nowMs: number): void 
       block.lines.push(line('task', event.id, event.what, nowMs))
       return
     case 'task-end': {
-      const task = block.lines.find(({ kind, id }) => kind === 'task' && id === event.id)
+      const task = block.lines.findLast(({ kind, id }) => kind === 'task' && id === event.id)
       return end(task, event.outcome, nowMs)
     }
     case 'wave':
@@ -85,11 +86,12 @@ function updateChange(
 }
 
 function updateProgress(block: Block, event: Extract<RunEvent, { type: 'progress' }>, nowMs: number): void {
-  const target = findChange(block, event.id)?.row ?? block.lines.find(({ id }) => id === event.id)
+  const target = findChange(block, event.id)?.row ?? block.lines.findLast(({ id }) => id === event.id)
   if (target === undefined) return
   const { state, done, total } = event
   target.progress = {
-    ...(target.progress ?? { sinceMs: nowMs, sinceDone: done ?? 0 }),
+    ...target.progress,
+    ...sinceOf(target.progress, event, nowMs),
     ...(state === undefined ? {} : { state }),
     ...(done === undefined ? {} : { done }),
     ...(total === undefined ? {} : { total }),

@@ -1,4 +1,5 @@
 import { pad, widthOf, wrap } from '../text.ts'
+import { msLeft } from '../time-left.ts'
 import { countText, amountText, durationText, secondsText } from '../units.ts'
 import type { Block, Line, Row, Remark, Progress } from './block.ts'
 import { mark, piece, row, type Draw, type Piece, type Screen } from './row.ts'
@@ -119,7 +120,7 @@ type Moving = Required<Omit<Progress, 'state'>>
 /** Shows the remaining time, then `finishing` while the host unpacks and checks the files, because that time is unknown. */
 function stillToGo(at: Moving, nowMs: number): string {
   const left = msLeft(at, nowMs)
-  if (left !== undefined && left >= 1000) return `${amountText(at.done, at.total)}, ${secondsText(left)} left`
+  if (left !== undefined) return `${amountText(at.done, at.total)}, ${secondsText(left)} left`
   return at.done >= at.total * 0.99 ? `${amountText(at.total, undefined)}, finishing` : amountText(at.done, at.total)
 }
 
@@ -136,12 +137,4 @@ const barWidth = 20
 function barOf(share: number): Piece {
   const filled = Math.round(Math.min(1, Math.max(0, share)) * barWidth)
   return { text: '━'.repeat(filled).padEnd(barWidth, '─'), style: 'bar' }
-}
-
-function msLeft(at: Moving, nowMs: number): number | undefined {
-  const elapsedMs = nowMs - at.sinceMs
-  const moved = at.done - at.sinceDone
-  // The speed in the first half second is not reliable.
-  if (elapsedMs < 500 || moved <= 0) return undefined
-  return ((at.total - at.done) / moved) * elapsedMs
 }

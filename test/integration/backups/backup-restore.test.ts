@@ -34,7 +34,7 @@ test(
     const { stdout } = await promisify(execFile)(process.execPath, words, options)
     const file = join(site.folder, 'piped.db')
     writeFileSync(file, stdout)
-    expect(snapshotStatus(file)).toMatchObject({ isProven: true, totalKeys: 1 })
+    expect(await snapshotStatus(file)).toMatchObject({ isProven: true, totalKeys: 1 })
 
     await expectDone(site.run(['down', '--yes']))
     const first = await site.run(['snapshot restore', '--latest'])

@@ -51,7 +51,7 @@ describe('with backup in the inventory', () => {
     const [newest] = await listedBackups(site)
     const file = join(site.folder, 'fetched.db')
     await expectDone(site.run(['backup fetch', newest!.name, file]))
-    expect(snapshotStatus(file)).toMatchObject({ revision: newest!.revision })
+    expect(await snapshotStatus(file)).toMatchObject({ revision: newest!.revision })
     for (const which of [file, '--latest']) {
       const run = await site.run(['snapshot test', which])
       expect(notesOf(run), run.stdout + run.stderr).toMatch(/restored in .* 50 keys, .*compared all keys and values/)

@@ -45,7 +45,7 @@ async function expectSettled(site: Site, file: string): Promise<void> {
   expect(await hostOutput('node1', 'ls /var/lib/etcd')).not.toMatch(/restoring/)
   const again = join(site.folder, 'again.db')
   await expectDone(site.run(['snapshot save', again]))
-  expect(snapshotStatus(again).revision).toBeGreaterThanOrEqual(snapshotStatus(file).revision)
+  expect((await snapshotStatus(again)).revision).toBeGreaterThanOrEqual((await snapshotStatus(file)).revision)
 }
 
 /** Ends the cluster, and returns a copy of the database file that node1 had. */

@@ -64,7 +64,7 @@ export function restores(site: Site, reader: Reader): Record<string, Followed> {
         },
         'etcd-deploy snapshot save - | age -R recipients > etcd.db.age': {
           typed: (command) => command.replace('age -R recipients', 'cat'),
-          after: () => expect(snapshotStatus(join(folder, 'etcd.db.age')).isProven).toBe(true),
+          after: async () => expect((await snapshotStatus(join(folder, 'etcd.db.age'))).isProven).toBe(true),
         },
       },
     },

@@ -82,7 +82,7 @@ describe.each(releases)('a snapshot of etcd $version', ({ version, tarball }) =>
           env: { ETCDCTL_API: '3' },
         })
         const theirs = JSON.parse(said.stdout) as EtcdStatus
-        expect(snapshotStatus(file)).toMatchObject({
+        expect(await snapshotStatus(file)).toMatchObject({
           hash: theirs.hash,
           revision: theirs.revision,
           [isNew ? 'totalKeys' : 'records']: theirs.totalKey,
@@ -116,8 +116,8 @@ async function readAfterRestore(folder: string): Promise<void> {
   const [file, restored] = [join(folder, 'backup.db'), join(folder, 'restored')]
   const bump = ['--bump-revision=1000', '--mark-compacted']
   await mustRun(join(folder, 'etcdutl'), ['snapshot', 'restore', file, `--data-dir=${restored}`, ...bump])
-  const before = snapshotStatus(file)
-  expect(snapshotStatus(join(restored, 'member/snap/db'), { skipHashCheck: true })).toMatchObject({
+  const before = await snapshotStatus(file)
+  expect(await snapshotStatus(join(restored, 'member/snap/db'), { skipHashCheck: true })).toMatchObject({
     revision: before.revision + 1000,
     totalKeys: before.totalKeys,
   })

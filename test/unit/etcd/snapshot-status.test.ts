@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
+import { snapshotContents } from '../../../src/etcd/snapshot/snapshot-contents.ts'
 import { servedRevision, snapshotStatus } from '../../../src/etcd/snapshot/snapshot-status.ts'
 import { toldBy } from '../cli/local-hosts.ts'
 import { databaseFile, keyValue, revisionKey, sealed } from './bbolt-file.ts'
@@ -31,7 +32,7 @@ function flipped(bytes: Buffer, at: number): Buffer {
 
 test('prints the contents of a valid snapshot as text and as JSON', async () => {
   const file = saved(whole)
-  const { sha256 } = snapshotStatus(file)
+  const { sha256 } = await snapshotStatus(file)
   const { code, stdout, stderr } = await toldBy(['snapshot', 'status', file])
   expect([code, stderr]).toEqual([0, ''])
   expect(stdout).toMatch(
@@ -56,14 +57,14 @@ test('prints the contents of a valid snapshot as text and as JSON', async () => 
   })
 })
 
-test("accepts a copy of a member's own file with --skip-hash-check, but still verifies the checksum of a snapshot", () => {
-  expect(snapshotStatus(saved(database), { skipHashCheck: true })).toMatchObject({
+test("accepts a copy of a member's own file with --skip-hash-check, but still verifies the checksum of a snapshot", async () => {
+  expect(await snapshotStatus(saved(database), { skipHashCheck: true })).toMatchObject({
     isProven: false,
     revision: 7,
     totalSizeBytes: database.length,
   })
-  expect(snapshotStatus(saved(whole), { skipHashCheck: true })).toMatchObject({ isProven: true, revision: 7 })
-  expect(() => snapshotStatus(saved(flipped(whole, 9000)), { skipHashCheck: true })).toThrow(/SHA-256/)
+  expect(await snapshotStatus(saved(whole), { skipHashCheck: true })).toMatchObject({ isProven: true, revision: 7 })
+  await expect(snapshotStatus(saved(flipped(whole, 9000)), { skipHashCheck: true })).rejects.toThrow(/SHA-256/)
 })
 
 test.each<[string, Uint8Array, RegExp, RegExp]>([
@@ -132,12 +133,42 @@ test('names the database inside the data directory of a member', async () => {
 test.each([
   [5, 7],
   [9, 9],
-])('with the last change at 7 and a compaction at %i, a member serves revision %i', (compacted, served) => {
+])('with the last change at 7 and a compaction at %i, a member serves revision %i', async (compacted, served) => {
   const file = databaseFile({
     buckets: [
       { name: 'key', as: 'leaf', items: [[revisionKey(7), keyValue('a')]] },
       { name: 'meta', as: 'inline', items: [[Buffer.from('scheduledCompactRev'), revisionKey(compacted)]] },
     ],
   })
-  expect(servedRevision(snapshotStatus(saved(sealed(file))))).toBe(served)
+  expect(servedRevision(await snapshotStatus(saved(sealed(file))))).toBe(served)
+})
+
+describe('a snapshot that is large enough for a thread', () => {
+  const items = Array.from({ length: 20_000 }, (_, at): [Buffer, Buffer] => [
+    revisionKey(at + 2),
+    keyValue(`key${at % 15_000}`, 'x'.repeat(250)),
+  ])
+  const large = databaseFile({ buckets: [{ name: 'key', as: 'leaf', items }] })
+
+  test('has the same contents, and its revisions arrive in order while timers run', async () => {
+    const keys: string[] = []
+    let ticks = 0
+    const timer = setInterval(() => ticks++, 1)
+    const status = await snapshotStatus(saved(sealed(large)), { onRevision: ({ key }) => keys.push(key.toString()) })
+    clearInterval(timer)
+    expect(status).toMatchObject(snapshotContents((at, length) => large.subarray(at, at + length), large.length))
+    expect(keys).toEqual(items.map((_, at) => `key${at % 15_000}`))
+    expect(ticks).toBeGreaterThan(0)
+  })
+
+  test('is rejected for the same reasons', async () => {
+    await expect(snapshotStatus(saved(flipped(sealed(large), 8192)))).rejects.toThrow(/does not match the SHA-256/)
+    await expect(snapshotStatus(saved(sealed(flipped(large, 8192))))).rejects.toThrow(/valid snapshot: its page 2/)
+  })
+
+  test('is not read on after an abort', async () => {
+    const stop = new AbortController()
+    const options = { signal: stop.signal, onRevision: () => stop.abort(new Error('Ctrl-C')) }
+    await expect(snapshotStatus(saved(sealed(large)), options)).rejects.toThrow('Ctrl-C')
+  })
 })

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { snapshotSummer } from '../../../src/etcd/snapshot/snapshot-sum.ts'
+import { snapshotSum } from '../../../src/etcd/snapshot/snapshot-sum.ts'
 
 /** A snapshot as etcd sends it: pages, then the checksum. */
 function snapshot(pages: number): Buffer {
@@ -10,18 +10,17 @@ function snapshot(pages: number): Buffer {
 }
 
 function judged(bytes: Buffer, cuts: readonly number[] = []) {
-  const summer = snapshotSummer()
-  const edges = [0, ...cuts.map((cut) => cut % (bytes.length + 1)).toSorted((a, b) => a - b), bytes.length]
-  for (const [index, edge] of edges.entries()) summer.add(bytes.subarray(edge, edges[index + 1] ?? edge))
-  return summer.end()
+  const sizes = [...cuts.map((cut) => cut % (bytes.length + 1)).toSorted((a, b) => a - b), bytes.length]
+  return snapshotSum((buffer, position) => void bytes.copy(buffer, 0, position), sizes)
 }
 
-test('a valid snapshot is accepted in chunks of any size, with the SHA-256 of the file', () => {
+test('a valid snapshot is accepted however it grows, with the SHA-256 of the file', () => {
   const whole = snapshot(3)
   const sha256 = createHash('sha256').update(whole).digest('hex')
+  const sha256WithSum = createHash('sha256').update(whole).update(sha256, 'hex').digest('hex')
   fc.assert(
     fc.property(fc.array(fc.nat(whole.length), { maxLength: 40 }), (cuts) => {
-      expect(judged(whole, cuts)).toEqual({ sha256 })
+      expect(judged(whole, cuts)).toEqual({ sha256, sha256WithSum, sizeBytes: whole.length })
     }),
   )
 })

@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 
 import type { RunEvent } from '../../../src/engine/events.ts'
 import { noColors } from '../../../src/ui/colors.ts'
@@ -54,7 +54,7 @@ test('every event is one line with its time', () => {
   ])
 })
 
-test('bytes are shown every ten seconds, and new states immediately', () => {
+test('bytes are shown with the time left after five seconds and then every ten, and new states immediately', () => {
   const renderer = plainRenderer((line) => (text += line.replace(/^\S+ /, '')), {
     colors: noColors,
     verbose: false,
@@ -71,9 +71,9 @@ test('bytes are shown every ten seconds, and new states immediately', () => {
   }
   expect(text.split('\n')).toEqual([
     'node1: start etcd: starting',
+    'Download: 5.0 of 22.0 MiB, 17 s left',
     'node1: start etcd: healthy',
-    'Download: 10.0 of 22.0 MiB',
-    'Download: 20.0 of 22.0 MiB',
+    'Download: 15.0 of 22.0 MiB, 7 s left',
     '',
   ])
 })
@@ -95,6 +95,19 @@ test('a state in which only numbers change is shown every ten seconds', () => {
     'node1: make node4 a voter: catching up: 2000 of 5000 entries (40 %)',
     '',
   ])
+})
+
+test('a step without progress is shown as running until it ends', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const renderer = plainRenderer((line) => (text += line.replace(/^\S+ /, '')), { colors: noColors, verbose: false })
+  renderer.emit({ type: 'task-begin', id: 't', what: 'compare' })
+  vi.advanceTimersByTime(20_000)
+  renderer.emit({ type: 'task-end', id: 't', what: 'compare', outcome: 'done', durationMs: 20_000 })
+  vi.advanceTimersByTime(60_000)
+  expect(text).toBe(
+    'compare\ncompare: still running after 7 s\ncompare: still running after 19 s\ncompare: done in 20 s\n',
+  )
 })
 
 test('a diff is shown below its change', () => {

@@ -35,7 +35,7 @@ function save(file: string, options: CommonOptions): Promise<ExitCode> {
       const { mayLackWrites, notRead } = await toStdout((temporary) => takeSnapshot(session, temporary))
       return mayLackWrites === true || notRead !== undefined ? exitCode.differs : exitCode.done
     }
-    const saved = await takeSnapshot(session, file)
+    const saved = await takeSnapshot(session, file, { resumes: true })
     const json: SavedSnapshotJson = { v: 1, type: 'snapshot', ...saved, revision: saved.revision ?? null }
     session.answer(`${options.json === true ? JSON.stringify(json) : text(saved)}\n`)
     // So that a scheduled backup does not replace good snapshots with those of a member that lost the others, or is damaged.

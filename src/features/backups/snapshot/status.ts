@@ -20,7 +20,7 @@ export interface SnapshotStatusJson extends Omit<SnapshotStatus, 'hash'> {
 /** Verifies a local snapshot, without connecting to hosts. */
 export function snapshotStatusOf(file: string, options: SnapshotStatusOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
-    const status = snapshotStatus(file, options)
+    const status = await snapshotStatus(file, options)
     const json: SnapshotStatusJson = { v: 1, type: 'snapshot-status', ...status, hash: hexOf(status.hash) }
     process.stdout.write(`${options.json === true ? JSON.stringify(json) : text(status)}\n`)
     return exitCode.done

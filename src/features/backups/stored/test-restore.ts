@@ -4,7 +4,7 @@ import { bytesContent } from '../../../desired/file.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { task } from '../../../engine/task.ts'
 import { DeployError, specificCode } from '../../../base/errors.ts'
-import { keysHashOf } from '../../../etcd/snapshot/snapshot-hash.ts'
+import { keysHashOf } from '../../../etcd/snapshot/snapshot-status.ts'
 import { minorSeries } from '../../../etcd/releases/versions.ts'
 import type { FilePut } from '../../../host/host.ts'
 import { backdated } from '../../../pki/backdated.ts'
@@ -70,7 +70,7 @@ async function runTest(session: Session, tested: Tested, what: string): Promise<
   const programs = await missingPrograms(session, host, folder)
   const paths = Object.fromEntries(programs.map(({ path }) => [path.slice(folder.length + 1), path]))
   const ofBackups = 'path' in tested ? { directory: cluster.backup?.directory ?? '' } : {}
-  const settings = { ...paths, ...certificatePaths, ...ofBackups, ...reference(tested) }
+  const settings = { ...paths, ...certificatePaths, ...ofBackups, ...(await reference(tested)) }
   const files = [
     secret('test.sh', restoreTest(cluster)),
     secret('settings', programSettings(cluster) + assignments(settings)),
@@ -86,9 +86,9 @@ async function runTest(session: Session, tested: Tested, what: string): Promise<
 }
 
 /** The facts about the file with which the host compares the restored data. */
-function reference(tested: Tested): Record<string, string> {
+async function reference(tested: Tested): Promise<Record<string, string>> {
   const local = 'path' in tested ? tested.local : tested.upload.kind === 'file' ? tested.upload.path : undefined
-  const found = local === undefined ? undefined : keysHashOf(local)
+  const found = local === undefined ? undefined : await keysHashOf(local)
   if (found === undefined) return {}
   const { hash, clusterVersion } = found
   return { file_hash: String(hash), file_release: clusterVersion === null ? '' : minorSeries(clusterVersion) }

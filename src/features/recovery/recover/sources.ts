@@ -95,10 +95,12 @@ export async function takeNewest(whole: Session, found: readonly Found[], search
       .map(({ name }) => name)
     const copyOf = (name: NodeName): string => copyPath(session, clusterId, name)
     for (const name of copied) await copyDatabase(session, name, copyOf(name))
-    const sources = found.map((source) =>
-      copied.includes(source.name)
-        ? { ...source, doubt: doubts.get(source.name), ...readCopy(copyOf(source.name)) }
-        : source,
+    const sources = await Promise.all(
+      found.map(async (source) =>
+        copied.includes(source.name)
+          ? { ...source, doubt: doubts.get(source.name), ...(await readCopy(copyOf(source.name))) }
+          : source,
+      ),
     )
     const chosen = chooseSource(sources, from, command)
     for (const source of sources)
@@ -126,20 +128,20 @@ export async function readable(session: Session, source: Found): Promise<Snapsho
   }
   if (backup === undefined) throw new Error(`${name} is no backup`)
   refuse(session, remarks)
-  source.snapshot = snapshotToRestore(await fetchTested(session, backup), {})
+  source.snapshot = await snapshotToRestore(await fetchTested(session, backup), {})
   if (!isRead(source.snapshot)) await testFile(session, source.snapshot)
   return source.snapshot
 }
 
-function read(file: string): Pick<Found, 'snapshot' | 'revision' | 'keys' | 'sum'> {
+async function read(file: string): Promise<Pick<Found, 'snapshot' | 'revision' | 'keys' | 'sum'>> {
   const live = new LiveSum()
-  const snapshot = snapshotStatus(file, { onRevision: live.add })
+  const snapshot = await snapshotStatus(file, { onRevision: live.add })
   return { snapshot, revision: servedRevision(snapshot), keys: snapshot.totalKeys, sum: live.sum }
 }
 
-function readCopy(file: string): Pick<Found, 'snapshot' | 'revision' | 'keys' | 'sum' | 'doubt'> {
+async function readCopy(file: string): Promise<Pick<Found, 'snapshot' | 'revision' | 'keys' | 'sum' | 'doubt'>> {
   try {
-    return read(file)
+    return await read(file)
   } catch (error) {
     if (!(error instanceof DeployError)) throw error
     return { revision: undefined, doubt: `its database cannot be read (${error.message})` }
@@ -150,8 +152,8 @@ function readCopy(file: string): Pick<Found, 'snapshot' | 'revision' | 'keys' | 
 async function localFile(name: string, copy: string, skipHashCheck: boolean): Promise<Found> {
   const { path, remove } = await unpackedSnapshot(name)
   try {
-    const given = snapshotToRestore(path, { skipHashCheck })
-    const snapshot = path === name && given.isProven ? given : copyWithChecksum(given, copy)
+    const given = await snapshotToRestore(path, { skipHashCheck })
+    const snapshot = path === name && given.isProven ? given : await copyWithChecksum(given, copy)
     const keys = snapshot.totalKeys ?? null
     return { kind: 'file', name, label: resolve(name), snapshot, revision: revisionOf(snapshot), keys }
   } finally {

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -7,11 +6,10 @@ import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import { scriptFailure } from '../../../engine/script-failure.ts'
 import { task } from '../../../engine/task.ts'
-import { DeployError } from '../../../base/errors.ts'
 import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Session } from '../../../session/session.ts'
-import { createSnapshotFile } from '../../../session/snapshot/local-file.ts'
+import { receiveSnapshot, SourceFailed } from '../../../session/transfer/receive.ts'
 
 /** Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an earlier copy. */
 export async function copyDatabase(
@@ -21,35 +19,24 @@ export async function copyDatabase(
 ): Promise<void> {
   const named = { id: `database-${host}`, what: `copy the database of ${host}` }
   rmSync(file, { force: true })
-  const local = createSnapshotFile(file)
-  const sum = createHash('sha256')
-  let done = 0
-  const stdoutTo = (chunk: Uint8Array): void => {
-    local.write(chunk)
-    sum.update(chunk)
-    done += chunk.length
-    emit({ type: 'progress', ...named, host, done, unit: 'bytes' })
-  }
-  try {
-    await task(emit, named, async () => {
-      const script = { text: readUnused, args: [databaseOf(cluster, host)] }
-      const { code, stderr } = await runScript(hostOf(connections, host), script, {
-        what: named.what,
-        signal,
-        timeoutMs: 24 * 3_600_000,
-        stdoutTo,
-      })
-      if (code !== 0)
-        throw new DeployError({
-          ...scriptFailure(host, named.what, { code, stderr }),
-          next: 'run the same command again; if the disk is faulty, choose other data with --from',
-        })
+  const failed = (facts: { code: number; stderr: string }): SourceFailed =>
+    new SourceFailed({
+      ...scriptFailure(host, named.what, facts),
+      next: 'run the same command again; if the disk is faulty, choose other data with --from',
     })
-    local.write(sum.digest())
-    local.keep()
-  } finally {
-    local.discard()
-  }
+  const damaged = (stderr: string): SourceFailed => failed({ code: 0, stderr })
+  await task(emit, named, () =>
+    receiveSnapshot({ emit, file, sizeBytes: Infinity, addsChecksum: true, damaged }, async (local) => {
+      const script = { text: readUnused, args: [databaseOf(cluster, host)] }
+      const stdoutTo = (chunk: Uint8Array): void => {
+        local.write(chunk)
+        emit({ type: 'progress', ...named, host, done: local.sizeBytes(), unit: 'bytes' })
+      }
+      const options = { what: named.what, signal, timeoutMs: 60_000, stdoutTo }
+      const result = await runScript(hostOf(connections, host), script, options)
+      if (result.code !== 0) throw failed(result)
+    }),
+  )
 }
 
 export function databaseOf(cluster: Cluster, name: NodeName): string {

@@ -37,7 +37,7 @@ export async function formCluster(
   const { intent } = about
   const { source, rescued, raise } = restorationOf(intent.operation)
   const data =
-    rescued === undefined && snapshot !== undefined ? snapshot : recordedData(intent.operation, rescued ?? source)
+    rescued === undefined && snapshot !== undefined ? snapshot : await recordedData(intent.operation, rescued ?? source)
   const restores = { ...data, ...(raise !== undefined && { raise }) }
   await endEarlier(session, intent.operation, moreProblems).catch(async (error: unknown) => {
     if (!session.signal.aborted) await warnOfUnfinished(session)
@@ -79,8 +79,11 @@ async function endEarlier(
   } else if (gone.length > 0) await endAbandoned(session, gone)
 }
 
-function recordedData({ controller, finish }: OperationRecord, data: DataFile | undefined): SnapshotToRestore {
-  const found = data !== undefined && existsSync(data.file) ? snapshotToRestore(data.file, {}) : undefined
+async function recordedData(
+  { controller, finish }: OperationRecord,
+  data: DataFile | undefined,
+): Promise<SnapshotToRestore> {
+  const found = data !== undefined && existsSync(data.file) ? await snapshotToRestore(data.file, {}) : undefined
   if (found !== undefined && found.sha256 === data?.sha256) return found
   throw refusedError({
     message: `${data?.file} is missing or was changed, but members may already have its data`,

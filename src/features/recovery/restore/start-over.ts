@@ -46,7 +46,7 @@ export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'r
     for (const name of served) {
       const file = copyPath(session, attempt.clusterId, name)
       await copyDatabase(session, name, file)
-      const status = snapshotStatus(file)
+      const status = await snapshotStatus(file)
       copies.push({ label: name, file, sha256: status.sha256, revision: servedRevision(status) })
     }
     const [rescued] = [...copies, ...(earlier?.rescued ? [earlier.rescued] : [])].toSorted(

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { appendFileSync, chmodSync, copyFileSync, rmSync } from 'node:fs'
+import { appendFileSync, chmodSync, rmSync } from 'node:fs'
+import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { DeployError, refusedError } from '../../../base/errors.ts'
@@ -32,8 +33,11 @@ export function testFile(session: Session, snapshot: SnapshotToRestore): Promise
 }
 
 /** Copies a file. With its checksum at the end, the copy of a member's own file is an ordinary snapshot. */
-export function copyWithChecksum({ file, isProven, sha256 }: SnapshotToRestore, copy: string): SnapshotToRestore {
-  copyFileSync(file, copy)
+export async function copyWithChecksum(
+  { file, isProven, sha256 }: SnapshotToRestore,
+  copy: string,
+): Promise<SnapshotToRestore> {
+  await copyFile(file, copy)
   chmodSync(copy, 0o600)
   if (!isProven) appendFileSync(copy, Buffer.from(sha256, 'hex'))
   return snapshotToRestore(copy, {})
@@ -53,7 +57,7 @@ export async function withUpload<T>(
   if (snapshot.isProven) return upload(snapshot)
   const complete = join(session.state.snapshotFolder(), `test-${randomBytes(4).toString('hex')}.db`)
   try {
-    return await upload(copyWithChecksum(snapshot, complete))
+    return await upload(await copyWithChecksum(snapshot, complete))
   } finally {
     rmSync(complete, { force: true })
   }

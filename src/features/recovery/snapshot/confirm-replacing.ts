@@ -40,7 +40,7 @@ export async function confirmReplacing(now: Situation, source: Source, options: 
       },
       present: { revision: revision === 0 ? undefined : revision },
       now: new Date(),
-      ...(saved !== undefined && compare(saved, source)),
+      ...(saved !== undefined && (await compare(saved, source))),
     })
     emit({ type: 'warning', message: loss })
     warnOfV2Keys(session, observed)
@@ -76,11 +76,11 @@ async function savePresent(session: Session): Promise<string | undefined> {
   }
 }
 
-function compare(saved: string, source: Source): Partial<Loss> {
+async function compare(saved: string, source: Source): Promise<Partial<Loss>> {
   const [present, restored] = [new LiveSum(), new LiveSum()]
   try {
-    const status = snapshotStatus(saved, { onRevision: present.add })
-    snapshotStatus(source.snapshot.file, { skipHashCheck: true, onRevision: restored.add })
+    const status = await snapshotStatus(saved, { onRevision: present.add })
+    await snapshotStatus(source.snapshot.file, { skipHashCheck: true, onRevision: restored.add })
     return {
       present: { revision: servedRevision(status), keys: status.totalKeys },
       changes: keyChanges(present, restored),

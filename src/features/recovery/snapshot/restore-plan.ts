@@ -140,9 +140,9 @@ function checkReached(
 async function backupOf(now: Situation, name: string | undefined, options: RestoreOptions): Promise<Source> {
   const { from, source } = now.settled ?? {}
   if (from !== undefined && (name ?? from) === from && source !== undefined && existsSync(source.file))
-    return { from, kind: 'backup', snapshot: snapshotToRestore(source.file, {}) }
+    return { from, kind: 'backup', snapshot: await snapshotToRestore(source.file, {}) }
   const backup = await chooseBackup(now.session, { name, clusterId: options.clusterId, presentId: now.clusterId })
-  const snapshot = snapshotToRestore(await fetchTested(now.session, backup), {})
+  const snapshot = await snapshotToRestore(await fetchTested(now.session, backup), {})
   return { from: backup.name, kind: 'backup', time: backup.time, snapshot }
 }
 

@@ -35,7 +35,7 @@ export async function withGiven<T>(
   if (name !== undefined && !existsSync(word)) return work({ name })
   const { path, remove } = await unpackedSnapshot(word)
   try {
-    const snapshot = snapshotToRestore(path, options)
+    const snapshot = await snapshotToRestore(path, options)
     return await work({
       file: { from: resolve(word), kind: 'file', time: statSync(word).mtime.toISOString(), snapshot },
     })

@@ -55,7 +55,7 @@ async function testBackup(
   const { name, host, suspect } = backup
   const local = join(session.state.snapshotFolder(), `${name}.test-${randomBytes(4).toString('hex')}.db`)
   try {
-    const snapshot = snapshotToRestore(await fetchBackup(session, backup, local), {})
+    const snapshot = await snapshotToRestore(await fetchBackup(session, backup, local), {})
     refuse(session, await checkRestore(session, { ...snapshot, file: name }, 'test'))
     emit({ type: 'note', message: await testRestore(session, { host, path: pathOf(cluster, backup), local }) })
   } finally {

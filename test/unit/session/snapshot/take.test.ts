@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Host, RunOptions, RunResult } from '../../../../src/host/host.ts'
 import { download } from '../../../../src/session/snapshot/download.ts'
-import { refuseExisting } from '../../../../src/session/snapshot/local-file.ts'
+import { refuseExisting } from '../../../../src/session/transfer/part-files.ts'
 import { healthiest } from '../../../../src/session/snapshot/take.ts'
 import { parseHeader } from '../../../../src/session/snapshot/save-script.ts'
 import { cluster, endpoint, etcd, host, reading, stopped } from '../../observe/samples.ts'
@@ -51,7 +51,16 @@ function downloaded(from: Host, into = file) {
   const [node] = three.nodes
   if (node === undefined) throw new Error('no node')
   const signal = new AbortController().signal
-  return download({ cluster: three, node, host: from, sizeBytes: 8192, file: into, signal, onProgress: () => {} })
+  return download({
+    cluster: three,
+    node,
+    host: from,
+    sizeBytes: 8192,
+    file: into,
+    signal,
+    emit: () => {},
+    onProgress: () => {},
+  })
 }
 
 const header = Buffer.from(`snapshot ${whole.length} {"hash":1,"revision":42,"totalKey":7,"totalSize":8192}\n`)

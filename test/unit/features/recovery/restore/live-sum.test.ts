@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { keyChanges, LiveSum } from '../../../../../src/features/recovery/restore/live-sum.ts'
 
@@ -10,7 +11,7 @@ function liveOf(...history: string[]): LiveSum {
       sizeBytes: text.length,
       addedKeys: 0,
       isDeletion: !text.includes('='),
-      value: (take) => take(Buffer.from(text)),
+      sum: crc32(text),
     })
   return live
 }

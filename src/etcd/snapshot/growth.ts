@@ -1,0 +1,20 @@
+/** Tells another thread the size of a file that is being written. The number is twice the size, plus 1 when the file is complete. */
+export function newGrowth(): BigInt64Array {
+  return new BigInt64Array(new SharedArrayBuffer(8))
+}
+
+export function setSize(growth: BigInt64Array, sizeBytes: number, isComplete = false): void {
+  Atomics.store(growth, 0, BigInt(2 * sizeBytes + Number(isComplete)))
+  // Otherwise the reader looks by itself: waking it for each packet costs more than the packet.
+  if (isComplete) Atomics.notify(growth, 0)
+}
+
+/** Blocks its thread until the file is complete. */
+export function* sizesOf(growth: BigInt64Array): Generator<number> {
+  for (;;) {
+    const value = Atomics.load(growth, 0)
+    yield Number(value / 2n)
+    if (value % 2n === 1n) return
+    Atomics.wait(growth, 0, value, 20)
+  }
+}

@@ -1,0 +1,103 @@
+import { closeSync, existsSync, openSync, statSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+
+import { usageError, DeployError, exitCode } from '../../base/errors.ts'
+import { BrokenDatabase } from './bbolt-bytes.ts'
+import { bytesOf } from './file-bytes.ts'
+import { packedFormat, packedStartBytes } from './packed-format.ts'
+import { pageBytes } from './snapshot-sum.ts'
+
+export interface OpenFile {
+  /** Absolute. */
+  path: string
+  descriptor: number
+}
+
+/** Opens a snapshot for `work`, and explains why it cannot be read. */
+export async function withSnapshotFile<T>(file: string, work: (open: OpenFile) => Promise<T>): Promise<T> {
+  const path = resolve(file)
+  const descriptor = opened(path)
+  try {
+    return await work({ path, descriptor })
+  } catch (error) {
+    throw explained(path, error)
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+/** The same for work that reads only a few pages. */
+export function glanceAt<T>(file: string, work: (open: OpenFile) => T): T {
+  const path = resolve(file)
+  const descriptor = opened(path)
+  try {
+    return work({ path, descriptor })
+  } catch (error) {
+    throw explained(path, error)
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+/** Explains a file without a correct checksum at its end. */
+export function notProven({ path, descriptor }: OpenFile, sizeBytes: number, broken: string): DeployError {
+  return noSnapshot(path, ...(why(path, descriptor, sizeBytes) ?? [broken, another]))
+}
+
+function explained(path: string, error: unknown): unknown {
+  if (error instanceof BrokenDatabase) return noSnapshot(path, error.message, foreign)
+  return (error as NodeJS.ErrnoException | undefined)?.syscall === undefined ? error : unreadable(path, error)
+}
+
+const another = 'use another snapshot (etcd-deploy snapshot save), or copy this one again from its original location'
+const foreign =
+  'check that this is the right file: snapshots are written by etcd-deploy snapshot save or etcdctl snapshot save'
+
+function opened(path: string): number {
+  try {
+    // Check this first, as opening a named pipe would wait for a writer.
+    if (statSync(path).isFile()) return openSync(path, 'r')
+  } catch (error) {
+    throw unreadable(path, error, exitCode.usage)
+  }
+  throw usageError(`${path} is not a file`, databaseIn(path) ?? 'name the snapshot itself')
+}
+
+/** The data directory of a member contains a database that can be restored like a snapshot. */
+function databaseIn(directory: string): string | undefined {
+  const database = ['member/snap/db', 'snap/db', 'db']
+    .map((path) => join(directory, path))
+    .find((path) => existsSync(path))
+  return database && `name the database of the member: ${database} --skip-hash-check`
+}
+
+/** Recognises files that are not snapshots by their first bytes. Returns undefined if the file may be a damaged snapshot. */
+function why(path: string, descriptor: number, sizeBytes: number): [message: string, next: string] | undefined {
+  if (sizeBytes === 0) return ['it is empty', another]
+  const start = bytesOf(descriptor)(0, Math.min(sizeBytes, packedStartBytes))
+  const packed = packedFormat(start, path)
+  if (packed !== undefined) return [`it is ${packed.is}`, packed.next]
+  const magic = Buffer.from(start.subarray(16, 20)).toString('hex')
+  if (magic !== 'edda0ced' && magic !== 'ed0cdaed') return ['it does not begin like a snapshot of etcd', foreign]
+  if (sizeBytes % pageBytes !== 0) return undefined
+  return [
+    'it has no SHA-256 at its end: it is either incomplete or a copy of a member’s own file (member/snap/db), which cannot be verified',
+    `${another}; --skip-hash-check accepts such a copy, at your own risk`,
+  ]
+}
+
+function noSnapshot(path: string, why: string, next: string): DeployError {
+  return new DeployError({ message: `${path} is not a valid snapshot: ${why}`, tried: `read ${path}`, next })
+}
+
+function unreadable(path: string, error: unknown, code: DeployError['exitCode'] = exitCode.failed): DeployError {
+  const { code: reason, message } = error as NodeJS.ErrnoException
+  const isMissing = reason === 'ENOENT' || reason === 'ENOTDIR'
+  return new DeployError({
+    message: isMissing ? `there is no file ${path}` : `${path} cannot be read`,
+    ...(isMissing ? {} : { answered: message }),
+    next: isMissing ? 'check the path' : 'check that this user may read the file, and that the disk works',
+    exitCode: code,
+    cause: error,
+  })
+}

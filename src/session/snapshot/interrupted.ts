@@ -1,0 +1,41 @@
+import { rmSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+
+import { runScript } from '../../engine/run-script.ts'
+import type { ObserveContext } from '../../observe/hosts.ts'
+import { abandonedParts } from '../transfer/part-files.ts'
+import type { Kept } from './large.ts'
+import { findKeptScript, parseHeader } from './save-script.ts'
+
+export interface Interrupted {
+  node: string
+  ageS: number
+  kept: Required<Kept>
+}
+
+/** Names the part on the controller. The file that it becomes can have another name in each run. */
+export function partName(clusterId: string, token: string, node: string): string {
+  return `snapshot-${clusterId}-${token}-${node}`
+}
+
+/** Finds an interrupted download of this cluster beside `file`, whose snapshot is still on its host. Removes the parts of others. */
+export async function interruptedDownload(
+  { cluster, connections, signal }: ObserveContext,
+  clusterId: string,
+  file: string,
+): Promise<Interrupted | undefined> {
+  for (const { name, path } of abandonedParts(dirname(resolve(file)))) {
+    const [, id, token = '', node = ''] = /^snapshot-([0-9a-f]+)-([0-9a-f]{16})-(.+)$/.exec(name) ?? []
+    if (id !== clusterId) continue
+    const connection = cluster.nodes.some((each) => each.name === node) ? connections.get(node) : undefined
+    if (connection?.kind === 'connected') {
+      const options = { what: 'look for the snapshot of an interrupted download', signal, timeoutMs: 30_000 }
+      const { stdout } = await runScript(connection.host, findKeptScript(cluster, token), options)
+      const [folder = '', age, line = ''] = stdout.split('\n')
+      const header = parseHeader(line)
+      if (header !== undefined) return { node, ageS: Number(age), kept: { token, folder, header } }
+    }
+    rmSync(path, { force: true })
+  }
+  return undefined
+}

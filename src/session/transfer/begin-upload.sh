@@ -1,0 +1,15 @@
+# Prints `complete`, or the number of bytes that an interrupted upload of this file has left. Removes the uploads of other files.
+
+file=$1 size=$2 directory=${1%/*}
+mkdir -p -- "$directory"
+for other in "$directory"/upload-*.db "$directory"/upload-*.db.part; do
+  [ "${other%.part}" = "$file" ] || rm -f -- "$other"
+done
+if [ -f "$file" ] && [ "$(stat -c %s -- "$file")" = "$size" ]; then echo complete; exit 0; fi
+rm -f -- "$file"
+: >>"$file.part"
+arrived=$(stat -c %s -- "$file.part")
+free=$(df -Pk "$directory" | { read -r _; read -r _ _ _ free _; echo "$free"; })
+needed=$(((size - arrived) / 1024 + 1))
+[ "${free:-$needed}" -ge "$needed" ] || { echo "$((free / 1024)) MiB free in $directory, $((needed / 1024)) MiB needed" >&2; exit 1; }
+echo "$arrived"

@@ -1,0 +1,29 @@
+/** The first report of some work, from which its speed is computed. */
+export interface Since {
+  sinceMs: number
+  sinceDone: number
+}
+
+interface Amount {
+  done?: number | undefined
+  total?: number | undefined
+}
+
+/** A step can have several parts, which are counted one after the other. Each has its own speed. */
+export function sinceOf(before: (Since & Amount) | undefined, { done, total }: Amount, nowMs: number): Since {
+  const isSamePart =
+    before !== undefined &&
+    (done === undefined || (before.done !== undefined && done >= before.done && total === before.total))
+  return isSamePart
+    ? { sinceMs: before.sinceMs, sinceDone: before.sinceDone }
+    : { sinceMs: nowMs, sinceDone: done ?? 0 }
+}
+
+/** Returns undefined if the time is unknown, or less than a second. */
+export function msLeft({ done, total, sinceMs, sinceDone }: Since & Amount, nowMs: number): number | undefined {
+  const elapsedMs = nowMs - sinceMs
+  // The speed in the first half second is not reliable.
+  if (done === undefined || total === undefined || elapsedMs < 500 || done <= sinceDone) return undefined
+  const left = ((total - done) / (done - sinceDone)) * elapsedMs
+  return left < 1000 ? undefined : left
+}
