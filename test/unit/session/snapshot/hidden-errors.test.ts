@@ -13,7 +13,10 @@ test('a snapshot at which etcdutl panics has the first line of the panic in its 
   })
   const text = shellFile(import.meta.url, '../../../../src/session/snapshot/save.sh')
   const member = ['etcd', `${folder}/etcdctl`, `${folder}/ca`, '', '', 'http://127.0.0.1:1']
-  const { stdout } = await runHere({ text, args: [...member, `${folder}/etcdutl`, folder, 'token', '1', '5'] }, folder)
+  const { stdout } = await runHere(
+    { text, args: [...member, `${folder}/etcdutl`, folder, 'token', '1', '5', '0', ''] },
+    folder,
+  )
   expect(parseHeader(stdout.split('\n')[0]!)).toMatchObject({ notRead: 'failed with exit code 2: panic: bad page' })
 })
 
