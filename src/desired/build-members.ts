@@ -11,6 +11,8 @@ import type { Secret } from '../base/secret.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'
+import { admittingPeers } from './peer-port.ts'
+import type { PeerNameStage } from '../pki/state.ts'
 import { textFile, type DesiredFile } from './file.ts'
 import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
@@ -25,6 +27,7 @@ export interface WorkOut {
   formation: Formation
   /** Undefined in `plan` if `pki/` does not exist yet: placeholders are used instead. */
   store: PkiStore | undefined
+  peerName?: PeerNameStage | undefined
   /** Certificates that `plan` does not issue. */
   due: readonly Pick<NamedRequest, 'kind' | 'name'>[]
   /** Undefined in `plan` if the binaries are not downloaded yet. */
@@ -47,7 +50,7 @@ export function desiredMembers(input: WorkOut): ReadonlyMap<NodeName, DesiredMem
 }
 
 function desiredMember(
-  { cluster: all, formation, store, due, brought, secrets = new Map() }: WorkOut,
+  { cluster: all, formation, store, peerName, due, brought, secrets = new Map() }: WorkOut,
   node: Node,
   host: ReachedHost,
 ): DesiredMember {
@@ -63,7 +66,13 @@ function desiredMember(
     before: host.files.get(at.env)?.text,
   }
   const env = (state: 'new' | 'existing') =>
-    memberEnv(cluster, node, { state, token: formation.token, architecture, trust, ...started })
+    memberEnv(cluster, admittingPeers(node, all, peerName), {
+      state,
+      token: formation.token,
+      architecture,
+      trust,
+      ...started,
+    })
   const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)
   const local = dialed === undefined || cluster.tls.mode === 'off' ? node : { ...node, dialed }
   const readable = { mode: 0o640, owner: 'root', group: cluster.service.group }

@@ -1,11 +1,14 @@
 import { DeployError, exitCode, combineErrors, type ExitCode } from '../base/errors.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'
-import { usagesOf } from '../pki/leaf.ts'
+import { usagesOf, type LeafKind } from '../pki/leaf.ts'
 import { sansOf } from '../pki/sans.ts'
 import { authorityProblems, forbiddenBy } from '../pki/verify-leaf.ts'
 import { leafRequests, neededNames, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
+
+/** Returns the CA that signs a kind of certificate. */
+export type CaOf = (kind: LeafKind) => Certificate
 
 /** Removes optional names that this CA does not allow from the request. */
 export function allowedRequest(request: NamedRequest, ca: Certificate): NamedRequest {
@@ -17,18 +20,18 @@ export function allowedRequest(request: NamedRequest, ca: Certificate): NamedReq
 }
 
 /** Refuses a new CA that does not allow the names and addresses that members need, before the rotation begins. */
-export function refuseForbiddingCa(cluster: Cluster, observed: ObservedState, ca: Certificate): void {
+export function refuseForbiddingCa(cluster: Cluster, observed: ObservedState, caOf: CaOf): void {
   const requests = leafRequests(cluster, new Map(reachedHosts(observed)))
   refuseForbidden(
-    requests.map((request) => allowedRequest(request, ca)),
-    ca,
+    requests.map((request) => allowedRequest(request, caOf(request.kind))),
+    caOf,
   )
 }
 
 /** Refuses certificates that members would reject, before any is issued. */
-export function refuseForbidden(requests: readonly NamedRequest[], ca: Certificate): void {
+export function refuseForbidden(requests: readonly NamedRequest[], caOf: CaOf): void {
   const reasons = requests.flatMap(({ name, ...request }) =>
-    forbiddenBy(ca, request).map(({ reason }) => ({ name, reason })),
+    forbiddenBy(caOf(request.kind), request).map(({ reason }) => ({ name, reason })),
   )
   const once = [...new Map(reasons.map((each) => [`${each.name} ${each.reason}`, each])).values()]
   if (once.length === 0) return

@@ -15,6 +15,8 @@ import { allowedRequest, refuseForbidden } from './ca-limits.ts'
 import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from './issue-times.ts'
 import { adminName, leafRequests, unsettledAddresses, type NamedRequest } from './certificate-requests.ts'
 import { listedRevocations } from './listed-revocations.ts'
+import { needsPeerName, withPeerName } from './peer-port.ts'
+import type { PeerNameStage } from '../pki/state.ts'
 import { asksFor, type Renewal } from './renewal.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from './revoked-clients.ts'
@@ -30,6 +32,8 @@ export interface PkiOptions {
   caChange?: CaChange
   /** Replaces revoked certificates of members, with which they could not connect to the others after a restart. */
   replacesRevoked?: boolean
+  /** A bootstrap is that of a new cluster, not a restore. */
+  isFirstUp?: boolean
 }
 
 /** Changes the CAs in `pki/`, stage by stage. */
@@ -74,19 +78,21 @@ export class ClusterPki {
     const { renewal, replacesRevoked } = this.#options
     const hosts = new Map(reachedHosts(observed))
     const mayName = new Set(unsettledAddresses(cluster, hosts))
-    const ca = store.ca()
     const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
-    const requests = leafRequests(cluster, hosts).map((request) => allowedRequest(request, ca))
+    const requests = leafRequests(cluster, hosts).map((request) =>
+      allowedRequest(withPeerName(request, cluster, store.peerName), store.ca(store.generation, request.kind)),
+    )
     return requests.filter((request) => {
+      const ca = store.ca(store.generation, request.kind)
       if (isClientRevoked(store, request)) return false
       const leaf = store.leaf(request.name, request.kind)
-      if (leaf === undefined) return store.canIssue
+      if (leaf === undefined) return store.canSign(request.kind)
       // The members of an adopted cluster keep their certificates until the next rotation.
       const isWrong =
         leaf.adopted === true
           ? lacksNeeded(leaf.certificate, request)
           : reissueReasons(leaf, { ...request, ca, mayName }).length > 0
-      if (isWrong) return store.canIssue
+      if (isWrong) return store.canSign(request.kind)
       if (replacesRevoked === true && store.isRevoked(leaf.serial)) return true
       // An expired CA cannot replace an expired certificate. Only `rotate-certs --ca` helps then.
       if (leaf.certificate.notAfter <= now && ca.notAfter > now) return true
@@ -97,10 +103,10 @@ export class ClusterPki {
   /** Like `due`, but refuses certificates that members would reject, before any is issued. */
   async #issuable(store: PkiStore, observed: ObservedState, cluster = this.#cluster): Promise<NamedRequest[]> {
     const due = this.due(store, observed, cluster)
-    refuseForbidden(due, store.ca())
+    refuseForbidden(due, (kind) => store.ca(store.generation, kind))
     if (due.length > 0) {
       refuseWrongClock(observed, shortest(due))
-      refuseClockBefore(store.ca(), observed, Date.now())
+      for (const ca of store.cas()) refuseClockBefore(ca, observed, Date.now())
     }
     return due
   }
@@ -113,6 +119,13 @@ export class ClusterPki {
       return false
     const daysLeft = (store.crlNextUpdate.getTime() - Date.now()) / 86_400_000
     return renewal.withinDays === undefined || daysLeft < renewal.withinDays
+  }
+
+  /** A new cluster with roles admits only members at its peer port from the start. A restore keeps the choice of its `pki/`. */
+  peerName(store: PkiStore | undefined, formation: Formation): PeerNameStage | undefined {
+    const isNew = formation.kind === 'bootstrap' && (store === undefined || this.#options.isFirstUp === true)
+    const isolates = isNew && this.#cluster.auth !== undefined && needsPeerName(this.#cluster, store)
+    return isolates ? 'required' : store?.peerName
   }
 
   /** Describes what `write` would create. */
@@ -138,6 +151,8 @@ export class ClusterPki {
     if (opened !== undefined && formation.kind === 'bootstrap') refuseUnwritable(opened.folder, 'the ID of the cluster')
     const store = opened ?? (await this.#task(makingCa, () => this.#create(issueTimes(observed, Date.now(), leafDays))))
     this.#store = Promise.resolve(store)
+    const peerName = this.peerName(opened, formation)
+    if (peerName !== undefined) await store.setPeerName(peerName)
     const due = await this.#issuable(store, observed, cluster)
     this.#isRepair ??= formation.kind === 'formed' && !areAllHealthy(cluster, observed)
     if (due.length > 0 && !(await this.#postponesClients(store, due))) {

@@ -1,7 +1,8 @@
 import { usageError } from '../base/errors.ts'
 import { createPrivateKey } from 'node:crypto'
 import { Secret } from '../base/secret.ts'
-import { loadCaKey, replaceCaKey } from './files.ts'
+import { caFiles, loadCaKey, replaceCaKey, type CaPlace, type StorableCa } from './files.ts'
+import type { Files } from './publish.ts'
 import { keyPem, readKey } from './keys.ts'
 import { encryptPkcs8 } from './pbes2.ts'
 import { wrongPassphrase } from './wrong-passphrase.ts'
@@ -12,8 +13,7 @@ export type Passphrase = (purpose: 'open' | 'make') => Promise<Secret>
 /** The CA keys of a store: one passphrase for all of them, or none. */
 export interface CaKeys {
   folder: string
-  /** The revisions whose directories contain a CA. */
-  revisions: readonly number[]
+  places: readonly CaPlace[]
   passphrase: Passphrase | undefined
 }
 
@@ -21,16 +21,19 @@ export interface CaKeys {
  * The decrypted key of one CA. If the inventory sets a passphrase, this first encrypts all keys that are still unencrypted: a passphrase
  * only for the next CA would protect nothing.
  */
-export async function openCaKey(keys: CaKeys, revision: number): Promise<Secret> {
+export async function openCaKey(keys: CaKeys, place: CaPlace): Promise<Secret> {
   if (keys.passphrase !== undefined) await encryptPlain(keys)
-  const stored = loadCaKey(keys.folder, revision)
+  const stored = loadCaKey(keys.folder, place)
   return isEncrypted(stored) ? decrypt(stored, await given(keys)) : stored
 }
 
-/** Encrypts the key of a new CA before it is stored, if there is a passphrase. */
-export async function closeCaKey(keys: CaKeys, key: Secret): Promise<Secret> {
-  const passphrase = await provenPassphrase(keys)
-  return passphrase === undefined ? key : encrypt(key, passphrase)
+/** The files of new CAs. Their keys are encrypted if there is a passphrase. */
+export async function closedCaFiles(keys: CaKeys, cas: readonly StorableCa[]): Promise<Files> {
+  const passphrase = cas.some(({ key }) => key !== undefined) ? await provenPassphrase(keys) : undefined
+  const files: Files = {}
+  for (const { key, ...ca } of cas)
+    Object.assign(files, caFiles({ ...ca, key: key && passphrase ? await encrypt(key, passphrase) : key }))
+  return files
 }
 
 /** OWASP's figure for PBKDF2 with HMAC-SHA-256 (2023). */
@@ -45,16 +48,16 @@ async function encryptPlain(keys: CaKeys): Promise<void> {
   const plain = allKeys(keys).filter(({ key }) => !isEncrypted(key))
   const passphrase = plain.length === 0 ? undefined : await provenPassphrase(keys)
   if (passphrase === undefined) return
-  for (const { revision, key } of plain) {
-    await replaceCaKey(keys.folder, revision, await encrypt(key, passphrase))
+  for (const { place, key } of plain) {
+    await replaceCaKey(keys.folder, place, await encrypt(key, passphrase))
   }
 }
 
 /** Skips missing keys: a lost key must not prevent the next CA. */
-function allKeys({ folder, revisions }: CaKeys): { revision: number; key: Secret }[] {
-  return revisions.flatMap((revision) => {
+function allKeys({ folder, places }: CaKeys): { place: CaPlace; key: Secret }[] {
+  return places.flatMap((place) => {
     try {
-      return [{ revision, key: loadCaKey(folder, revision) }]
+      return [{ place, key: loadCaKey(folder, place) }]
     } catch {
       return []
     }

@@ -19,16 +19,19 @@ export interface CaRequest {
   subject: Subject
   notBefore: Date
   years: number
+  /** The beginning of its common name. */
+  title?: string
 }
 
 /** A self-signed CA that signs certificates and CRLs, but no other CA. */
 export async function makeCa(request: CaRequest): Promise<KeyPair> {
   const [x509, key] = await Promise.all([library(), makeKey(request.key)])
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' })
+  const { title = 'etcd CA', cluster, generation } = request
   const notBefore = wholeSeconds(request.notBefore)
   const notAfter = new Date(notBefore)
   notAfter.setUTCFullYear(notBefore.getUTCFullYear() + request.years)
-  const name = nameOf(x509, { ...request.subject, cn: `etcd CA ${request.cluster} ${request.generation}` })
+  const name = nameOf(x509, { ...request.subject, cn: `${title} ${cluster} ${generation}` })
   const made = await x509.X509CertificateGenerator.create({
     serialNumber: randomSerial(),
     subject: name,

@@ -12,8 +12,8 @@ export type StoredCa = Authority & { certificate: Certificate }
 /** The part of a store in memory: its newest revision. */
 export interface Contents {
   state: State
-  /** By generation. */
-  authorities: ReadonlyMap<number, StoredCa>
+  /** In the order of their generations. */
+  authorities: readonly StoredCa[]
   /** The newest certificate of each name and kind that a trusted CA has signed. */
   leaves: ReadonlyMap<string, StoredLeaf>
   crl: Uint8Array

@@ -5,7 +5,7 @@ import { Secret } from '../base/secret.ts'
 import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { replaceFile, type Files } from './publish.ts'
-import type { IssuedLeaf } from './state.ts'
+import type { Authority, IssuedLeaf } from './state.ts'
 
 /**
  * The layout of `pki/`: every change publishes one directory, named by its revision, with `cluster.json` and all new files.
@@ -23,9 +23,17 @@ export function clusterFolder(root: string, cluster: string): string {
   return join(resolve(root), fileName(cluster))
 }
 
-export function caFiles(ca: KeyPair): Files {
-  return { 'ca.crt': ca.certificate.pem, 'ca.key': ca.key }
+/** Where the files of a CA are. One that signs only some kinds has a directory within its revision, such as `peer-ca`. */
+export type CaPlace = Pick<Authority, 'revision' | 'kinds'>
+
+export function caFiles({ certificate, key, kinds }: StorableCa): Files {
+  return {
+    [caFile(kinds, 'ca.crt')]: certificate.pem,
+    ...(key !== undefined && { [caFile(kinds, 'ca.key')]: key }),
+  }
 }
+
+export type StorableCa = Pick<Authority, 'kinds'> & { certificate: Certificate; key: Secret | undefined }
 
 export function leafFiles({ kind, name }: Pick<IssuedLeaf, 'kind' | 'name'>, leaf: KeyPair): Files {
   const path = `${kind}/${fileName(name)}`
@@ -40,18 +48,18 @@ export function leafPath(
   return join(folder, String(revision), kind, `${fileName(name)}.crt`)
 }
 
-export function loadCa(folder: string, revision: number): Certificate {
-  return readCertificate(load(join(folder, String(revision), 'ca.crt')))
+export function loadCa(folder: string, { revision, kinds }: CaPlace): Certificate {
+  return readCertificate(load(join(folder, String(revision), caFile(kinds, 'ca.crt'))))
 }
 
 /** Read only to sign something, so a rerun without changes needs no CA key. */
-export function loadCaKey(folder: string, revision: number): Secret {
-  return new Secret(load(join(folder, String(revision), 'ca.key')))
+export function loadCaKey(folder: string, { revision, kinds }: CaPlace): Secret {
+  return new Secret(load(join(folder, String(revision), caFile(kinds, 'ca.key'))))
 }
 
 /** Replaces the key with its encrypted form. The rename ensures that one complete key always exists. */
-export async function replaceCaKey(folder: string, revision: number, key: Secret): Promise<void> {
-  await replaceFile(join(folder, String(revision), 'ca.key'), key)
+export async function replaceCaKey(folder: string, { revision, kinds }: CaPlace, key: Secret): Promise<void> {
+  await replaceFile(join(folder, String(revision), caFile(kinds, 'ca.key')), key)
 }
 
 export function loadLeaf(folder: string, { kind, name, revision }: IssuedLeaf): KeyPair {
@@ -75,6 +83,10 @@ function loadBytes(path: string): Buffer {
   } catch (error) {
     return incomplete(error)
   }
+}
+
+function caFile(kinds: Authority['kinds'], name: string): string {
+  return kinds === undefined ? name : `${kinds.join('-')}-ca/${name}`
 }
 
 /** Encodes a name so that it is one path component on every system, and no hidden file. */

@@ -1,30 +1,35 @@
 import { DeployError, exitCode, refusedError, usageError } from '../base/errors.ts'
-import { closeCaKey, type CaKeys } from './ca-key.ts'
+import { authorityFor, hasSamePlace, makePeerCa } from './authorities.ts'
+import { backdated } from './backdated.ts'
+import { closedCaFiles, type CaKeys } from './ca-key.ts'
 import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
 import { isSameCa } from './certificate.ts'
 import type { Changed, Contents } from './contents.ts'
-import { caFiles } from './files.ts'
+import type { StorableCa } from './files.ts'
+import type { Files } from './publish.ts'
 import { highestGeneration, importedTarget, nextGeneration, withNext } from './rotation.ts'
 import type { Authority } from './state.ts'
 
-/** The next CA of a rotation: a new or an imported one. */
-export type NextCa = ({ from: 'new' } & Omit<CaRequest, 'cluster' | 'generation'>) | { from: 'imported' }
+/** The next CA of a rotation: a new or an imported one. The other properties describe the CAs that the rotation creates. */
+export type NextCa = ({ from: 'new' } & OwnCa) | ({ from: 'imported' } & Partial<OwnCa>)
+
+type OwnCa = Omit<CaRequest, 'cluster' | 'generation'>
 
 /** Starts to trust the next CA in addition to the present one. If a rotation is already in progress, returns its CA. */
 export async function beginRotation(contents: Contents, request: NextCa, keys: CaKeys): Promise<Changed<number>> {
   const { state } = contents
   const next = nextGeneration(state)
   if (next !== undefined) return { contents: undefined, files: {}, result: fitting(contents, next, request) }
-  if (request.from === 'imported') {
-    const target = importedTarget(state)
-    if (target === undefined) throw nothingImported(keys.folder)
-    return { contents: { ...contents, state: withNext(state, target) }, files: {}, result: target }
-  }
-  const { from: _, ...about } = request
-  const generation = freshGeneration(contents)
-  const ca = await makeCa({ ...about, cluster: state.cluster, generation })
-  const added = await addedCa(contents, { generation }, ca, keys)
-  return { ...added, contents: { ...added.contents, state: withNext(added.contents.state, generation) } }
+  const generation = request.from === 'imported' ? importedTarget(state) : freshGeneration(contents)
+  if (generation === undefined) throw nothingImported(keys.folder)
+  const own = { ...usualCa(), ...request, cluster: state.cluster, generation }
+  const main = request.from === 'new' ? [{ ...(await makeCa(own)), generation }] : []
+  // With one CA for both, the peer port would admit clients again.
+  const hasPeerCa = (of: number): boolean => authorityFor(state.authorities, of, 'peer')?.kinds !== undefined
+  const peers = hasPeerCa(state.ca.issues) && !hasPeerCa(generation) ? [await makePeerCa(own)] : []
+  const added = await addedCas(contents, [...main, ...peers], keys)
+  const nextState = withNext(added.contents.state, generation)
+  return { ...added, contents: { ...added.contents, state: nextState }, result: generation }
 }
 
 /**
@@ -32,7 +37,7 @@ export async function beginRotation(contents: Contents, request: NextCa, keys: C
  * certificate of a renewed CA replaces the old one, and all certificates that it has signed stay valid.
  */
 export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): Promise<Changed<number>> {
-  const authorities = [...contents.authorities.values()]
+  const { authorities } = contents
   const { fingerprint, subject } = ca.certificate
   const known = authorities.find(({ certificate }) => certificate.fingerprint === fingerprint)
   if (known !== undefined)
@@ -43,8 +48,9 @@ export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): P
     // The certificate from before the renewal may be imported again by mistake.
     if (ca.certificate.notAfter <= certificate.notAfter)
       return { contents: targeted(contents, about.generation), files: {}, result: about.generation }
-    const renewed = await addedCa(contents, about, ca, keys)
-    return { ...renewed, contents: targeted(renewed.contents, about.generation) ?? renewed.contents }
+    const renewed = await addedCas(contents, [{ ...about, ...ca }], keys)
+    const result = about.generation
+    return { ...renewed, contents: targeted(renewed.contents, result) ?? renewed.contents, result }
   }
   if (authorities.some(({ certificate }) => certificate.subject === subject)) {
     throw new DeployError({
@@ -55,8 +61,12 @@ export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): P
     })
   }
   const generation = highestGeneration(contents.state) + 1
-  const added = await addedCa(contents, { generation, imported: true }, ca, keys)
-  return { ...added, contents: targeted(added.contents, generation) }
+  const added = await addedCas(contents, [{ generation, imported: true, ...ca }], keys)
+  return { ...added, contents: targeted(added.contents, generation), result: generation }
+}
+
+function usualCa(): OwnCa {
+  return { key: 'ecdsa-p256', subject: {}, years: 10, notBefore: backdated(Date.now()) }
 }
 
 /** Returns undefined if the CA is already the target, or already trusted by the hosts. */
@@ -66,29 +76,25 @@ function targeted(contents: Contents, generation: number): Contents | undefined 
   return { ...contents, state: { ...state, importedTarget: generation } }
 }
 
-async function addedCa(
+type AddedCa = Omit<Authority, 'revision'> & StorableCa
+
+/** A CA replaces the one that has the same place. */
+async function addedCas(
   contents: Contents,
-  about: Omit<Authority, 'revision'>,
-  ca: KeyPair,
+  cas: readonly AddedCa[],
   keys: CaKeys,
-): Promise<Changed<number> & { contents: Contents }> {
-  const { state } = contents
-  const authority = { ...about, revision: state.revision + 1 }
-  const others = state.authorities.filter(({ generation }) => generation !== about.generation)
-  const authorities = new Map([
-    ...contents.authorities,
-    [about.generation, { ...authority, certificate: ca.certificate }] as const,
-  ])
-  return {
-    contents: { ...contents, authorities, state: { ...state, authorities: [...others, authority] } },
-    files: caFiles({ ...ca, key: await closeCaKey(keys, ca.key) }),
-    result: about.generation,
-  }
+): Promise<{ contents: Contents; files: Files }> {
+  const revision = contents.state.revision + 1
+  const added = cas.map(({ key: _, ...ca }) => ({ ...ca, revision }))
+  const others = contents.authorities.filter((other) => !added.some((ca) => hasSamePlace(ca, other)))
+  const authorities = [...others, ...added].toSorted((one, other) => one.generation - other.generation)
+  const state = { ...contents.state, authorities: authorities.map(({ certificate: _, ...ca }) => ca) }
+  return { contents: { ...contents, authorities, state }, files: await closedCaFiles(keys, cas) }
 }
 
 /** Skips generations whose CA name an imported CA already has. */
 function freshGeneration({ state, authorities }: Contents): number {
-  const taken = new Set([...authorities.values()].map(({ certificate }) => certificate.name.cn))
+  const taken = new Set(authorities.map(({ certificate }) => certificate.name.cn))
   let generation = highestGeneration(state) + 1
   while (taken.has(`etcd CA ${state.cluster} ${generation}`)) generation += 1
   return generation
@@ -97,7 +103,7 @@ function freshGeneration({ state, authorities }: Contents): number {
 function fitting({ state, authorities }: Contents, next: number, { from }: NextCa): number {
   if ((state.importedTarget === next) === (from === 'imported')) return next
   throw refusedError({
-    message: `a rotation to the CA "${authorities.get(next)?.certificate.subject}" is in progress`,
+    message: `a rotation to the CA "${authorityFor(authorities, next)?.certificate.subject}" is in progress`,
     next: 'finish it with etcd-deploy rotate-certs --ca --continue, or roll it back with rotate-certs --ca --abort',
   })
 }

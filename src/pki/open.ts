@@ -3,18 +3,26 @@ import { readFile, readdir, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { makeDirectory } from '../base/make-directory.ts'
 import type { Tls } from '../inventory/model.ts'
-import type { Secret } from '../base/secret.ts'
 import { refuseUnsafe } from './access.ts'
-import { closeCaKey, type Passphrase } from './ca-key.ts'
+import { makePeerCa } from './authorities.ts'
+import { closedCaFiles, type Passphrase } from './ca-key.ts'
 import { makeCa, type KeyPair } from './ca.ts'
 import { leavesOf } from './contents.ts'
 import { makeCrl } from './crl.ts'
-import type { Certificate } from './certificate.ts'
-import { caFiles, clusterFolder, crlFile, leafFiles, load, loadCa, loadCrl, stateFile } from './files.ts'
+import { clusterFolder, crlFile, leafFiles, load, loadCa, loadCrl, stateFile, type StorableCa } from './files.ts'
 import { hasCode, publish, sync, type Files } from './publish.ts'
 import { withRevoked } from './revocations.ts'
-import { firstState, readState, type Formed, type IssuedLeaf, type Revocation, type State } from './state.ts'
-import { PkiStore, stateText, type CrlTimes } from './store.ts'
+import {
+  firstState,
+  readState,
+  stateText,
+  type Authority,
+  type Formed,
+  type IssuedLeaf,
+  type Revocation,
+  type State,
+} from './state.ts'
+import { PkiStore, type CrlTimes } from './store.ts'
 
 /** Opens the store of a cluster, or returns undefined if there is none. Refuses a directory that other users can access. */
 export async function openPki(dir: string, cluster: string, passphrase?: Passphrase): Promise<PkiStore | undefined> {
@@ -68,10 +76,10 @@ async function create(
   refuseUnsafe(dirname(folder), folder)
   await makeRoot(dirname(folder))
   const ca = await makeFirst()
-  const key = await closeCaKey({ folder, revisions: [], passphrase }, ca.key)
+  const caFiles = await closedCaFiles({ folder, places: [], passphrase }, [ca])
   const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
   const crl = await makeCrl(ca, { ...times, revoked, number: 1 })
-  const files = { ...caFiles({ ...ca, key }), [crlFile]: crl, [stateFile]: stateText(state) }
+  const files = { ...caFiles, [crlFile]: crl, [stateFile]: stateText(state) }
   if ((await publish(dirname(folder), basename(folder), within('1', files))) === 'taken') {
     throw refusedError({ message: `${folder} already exists: no second CA was created` })
   }
@@ -79,72 +87,68 @@ async function create(
 }
 
 function read(folder: string, state: State, passphrase: Passphrase | undefined): PkiStore {
-  const authorities = new Map(
-    state.authorities.map((ca) => [ca.generation, { ...ca, certificate: loadCa(folder, ca.revision) }]),
-  )
+  const authorities = state.authorities.map((ca) => ({ ...ca, certificate: loadCa(folder, ca) }))
   const contents = { state, authorities, leaves: leavesOf(folder, state), crl: loadCrl(folder, state.crl) }
   return new PkiStore(folder, contents, passphrase)
 }
 
-/** A cluster that another tool has set up: its CA, with its key unless that is lost, and the certificates that its members use. */
+/** A cluster that another tool has set up: its CAs, with their keys unless those are lost, and the certificates that its members use. */
 export interface AdoptedPki {
-  ca: { certificate: Certificate; key: Secret | undefined }
+  /** The main CA is the first. */
+  cas: readonly StorableCa[]
   leaves: readonly (KeyPair & Pick<IssuedLeaf, 'name' | 'kind'>)[]
   formed: Formed
   revoked?: readonly Revocation[]
 }
 
 /**
- * Creates the store of an adopted cluster. If the key of its CA is lost, the store begins in the middle of a CA rotation: members trust both CAs
- * from their conversion on, and `rotate-certs --ca` continues from there.
+ * Creates the store of an adopted cluster. If the key of a CA is lost, the store begins in the middle of a CA rotation: members trust both
+ * generations from their conversion on, and `rotate-certs --ca` continues from there.
  */
 export async function createAdoptedPki(
   dir: string,
   cluster: string,
   tls: Pick<Tls, 'key' | 'subject' | 'caYears' | 'leafDays'>,
-  { ca, leaves, formed, revoked = [] }: AdoptedPki,
+  { cas, leaves, formed, revoked = [] }: AdoptedPki,
   passphrase?: Passphrase,
 ): Promise<PkiStore> {
   const folder = clusterFolder(dir, cluster)
   refuseUnsafe(dirname(folder), folder)
   await makeRoot(dirname(folder))
   const notBefore = new Date()
-  const closed = async ({ certificate, key }: KeyPair): Promise<KeyPair> => ({
-    certificate,
-    key: await closeCaKey({ folder, revisions: [], passphrase }, key),
-  })
-  const { key, subject, caYears: years } = tls
-  const found = ca.key === undefined ? undefined : { certificate: ca.certificate, key: ca.key }
-  const next =
-    found === undefined ? await makeCa({ cluster, generation: 2, key, subject, notBefore, years }) : undefined
-  const signer = found ?? next
-  if (signer === undefined) throw new Error('one of the CAs has a key')
+  const request = { cluster, generation: 2, key: tls.key, subject: tls.subject, notBefore, years: tls.caYears }
+  const isLost = cas.some(({ key }) => key === undefined)
+  const hasPeerCa = cas.some(({ kinds }) => kinds?.includes('peer'))
+  const next: StorableCa[] = isLost ? [await makeCa(request), ...(hasPeerCa ? [await makePeerCa(request)] : [])] : []
+  const signer = next[0] ?? cas[0]
+  if (signer?.key === undefined) throw new Error('one of the CAs has a key')
   const nextUpdate = new Date(notBefore.getTime() + tls.leafDays * 86_400_000)
   const entries = revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
-  const crl = await makeCrl(signer, { thisUpdate: notBefore, nextUpdate, revoked: entries, number: 1 })
+  const list = { thisUpdate: notBefore, nextUpdate, revoked: entries, number: 1 }
+  const crl = await makeCrl({ ...signer, key: signer.key }, list)
   const issued = leaves.map(({ name, kind, certificate }): IssuedLeaf => {
     return { name, kind, ca: 1, revision: 1, serial: certificate.serial, adopted: true }
   })
-  const first = firstState(cluster, { imported: true })
-  const revision = next === undefined ? 1 : 2
+  const revision = isLost ? 2 : 1
   const state: State = {
-    ...first,
+    ...firstState(cluster),
     revision,
     leaves: issued,
     revoked: [...revoked],
     formed,
-    ...(next !== undefined && {
-      ca: { issues: 1, trusted: [1, 2] },
-      authorities: [
-        { generation: 1, revision: 1, imported: true, hasNoKey: true },
-        { generation: 2, revision: 2 },
-      ],
-    }),
+    ca: { issues: 1, trusted: isLost ? [1, 2] : [1] },
+    authorities: [
+      ...cas.map(({ kinds, key }): Authority => {
+        return { generation: 1, revision: 1, imported: true, ...(kinds && { kinds }), ...(!key && { hasNoKey: true }) }
+      }),
+      ...next.map(({ kinds }) => ({ generation: 2, revision: 2, ...(kinds && { kinds }) })),
+    ],
   }
+  const keys = { folder, places: [], passphrase }
   const files: Files = {
-    ...(found === undefined ? { '1/ca.crt': ca.certificate.pem } : within('1', caFiles(await closed(found)))),
+    ...within('1', await closedCaFiles(keys, cas)),
     ...within('1', Object.assign({}, ...leaves.map((leaf) => leafFiles(leaf, leaf))) as Files),
-    ...(next === undefined ? {} : within('2', caFiles(await closed(next)))),
+    ...within('2', await closedCaFiles(keys, next)),
     [`1/${crlFile}`]: crl,
     [`${revision}/${stateFile}`]: stateText(state),
   }

@@ -5,7 +5,8 @@ import type { RevocationReason } from './revocation-reasons.ts'
 
 /** The content of `cluster.json` in the newest revision, which leads to all other files in `pki/`. */
 export interface State {
-  version: 2
+  /** Releases that know only version 2 must refuse a store that they would misread: see `stateText`. */
+  version: 2 | 3
   cluster: string
   /** Increases by one with every change. Hosts record it, so that an older copy of `pki/` is recognised. */
   revision: number
@@ -20,6 +21,8 @@ export interface State {
   /** Every certificate that was issued, the oldest first. */
   leaves: IssuedLeaf[]
   revoked: Revocation[]
+  /** Absent if the peer port admits every certificate of its CA. */
+  peerName?: PeerNameStage
   /** The revision whose directory contains the CRL. */
   crl: number
   formed?: Formed
@@ -39,8 +42,14 @@ export interface Left {
   since: string
 }
 
+/** `issued`: peer certificates get the reserved common name. `required`: all members have such a certificate, and must admit no other. */
+export type PeerNameStage = 'issued' | 'required'
+
+/** Each generation has one main CA, and may have further ones for some kinds of certificates. */
 export interface Authority {
   generation: number
+  /** It signs these kinds instead of the main CA. Absent for the main CA. */
+  kinds?: LeafKind[]
   /** The revision whose directory contains it. */
   revision: number
   /** Another tool created it, and may have signed certificates with it. */
@@ -196,9 +205,14 @@ export function withoutLeft(state: State, name: NodeName): State | undefined {
   return others.length === 0 ? rest : { ...rest, left: others }
 }
 
+export function stateText(state: State): string {
+  const isNewer = state.peerName !== undefined || state.authorities.some(({ kinds }) => kinds !== undefined)
+  return `${JSON.stringify({ ...state, version: isNewer ? 3 : 2 }, undefined, 2)}\n`
+}
+
 export function readState(text: string, path: string, cluster: string): State {
   const state = parse(text)
-  if (state?.version === 2 && state.cluster === cluster) return state
+  if ((state?.version === 2 || state?.version === 3) && state.cluster === cluster) return state
   if (state?.version === 1 && state.cluster === cluster) return fromFirstVersion(state)
   const message =
     state?.cluster === undefined

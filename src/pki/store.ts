@@ -1,4 +1,5 @@
-import { DeployError, refusedError } from '../base/errors.ts'
+import { DeployError, refusedError, usageError } from '../base/errors.ts'
+import { authorityFor, kindsOf, leafKinds } from './authorities.ts'
 import { openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
 import type { KeyPair } from './ca.ts'
 import { canonicalSerial, matchesKey, type Certificate } from './certificate.ts'
@@ -7,6 +8,7 @@ import { makeCrl } from './crl.ts'
 import { crlFile, leafFiles, loadLeaf, stateFile } from './files.ts'
 import { makeLeaf, type Leaf, type LeafKind, type LeafRequest } from './leaf.ts'
 import { beginRotation, importCa, type NextCa } from './next-ca.ts'
+import { reservedPeerName } from './peer-name.ts'
 import { publish, type Files } from './publish.ts'
 import { readCrl } from './read-crl.ts'
 import { withRevoked } from './revocations.ts'
@@ -14,6 +16,7 @@ import { importedTarget, nextGeneration, withIssuing, withTrusted } from './rota
 import {
   endedMembers,
   leafKey,
+  stateText,
   withAbandoned,
   withClosed,
   withFormed,
@@ -25,6 +28,7 @@ import {
   type Formed,
   type IssuedLeaf,
   type Left,
+  type PeerNameStage,
   type RecordedMember,
   type Revocation,
   type State,
@@ -80,8 +84,12 @@ export class PkiStore {
   }
 
   /** Every CA of this cluster, the oldest first. */
-  get authorities(): StoredCa[] {
-    return [...this.#contents.authorities.values()]
+  get authorities(): readonly StoredCa[] {
+    return this.#contents.authorities
+  }
+
+  get peerName(): PeerNameStage | undefined {
+    return this.#contents.state.peerName
   }
 
   /** Every certificate that was issued, the oldest first. */
@@ -119,23 +127,46 @@ export class PkiStore {
 
   /** Throws if the CA key is missing or the passphrase is wrong. */
   async proveKey(): Promise<void> {
-    const isLost = this.#authority(this.generation).hasNoKey === true
-    await this.#issuer(isLost ? (this.next ?? this.generation) : this.generation)
+    const generation = this.canIssue ? this.generation : (this.next ?? this.generation)
+    for (const ca of this.authorities) if (ca.generation === generation) await this.#issuer(ca)
   }
 
-  /** Whether the CA that signs certificates has a key. A CA that was adopted without it is only trusted. */
+  /** Whether the CAs that sign certificates have their keys. A CA that was adopted without it is only trusted. */
   get canIssue(): boolean {
-    return this.#authority(this.generation).hasNoKey !== true
+    return leafKinds.every((kind) => this.canSign(kind))
   }
 
-  ca(generation = this.generation): Certificate {
-    return this.#authority(generation).certificate
+  canSign(kind: LeafKind): boolean {
+    return this.#authority(this.generation, kind).hasNoKey !== true
   }
 
-  /** The CAs that a host trusts for client and peer connections. During a CA rotation, these are the present and the next one. */
-  trust(): { client: Certificate[]; peer: Certificate[] } {
-    const certificates = this.trusted.map((generation) => this.ca(generation))
-    return { client: certificates, peer: certificates }
+  /** The CA that signs this kind of certificate. Most clusters have one for all kinds. */
+  ca(generation = this.generation, kind: LeafKind = 'client'): Certificate {
+    return this.#authority(generation, kind).certificate
+  }
+
+  /** The CAs of a generation that sign certificates. */
+  cas(generation = this.generation): Certificate[] {
+    return this.authorities
+      .filter((ca) => ca.generation === generation && kindsOf(this.authorities, ca).length > 0)
+      .map(({ certificate }) => certificate)
+  }
+
+  /** Of those, the one that expires first. */
+  expiringCa(generation = this.generation): Certificate {
+    return this.cas(generation).reduce((first, ca) => (ca.notAfter < first.notAfter ? ca : first))
+  }
+
+  /**
+   * The CAs whose certificates of each kind are trusted: clients need those of `server`. During a CA rotation, these are the present and
+   * the next one.
+   */
+  trust(): Record<LeafKind, Certificate[]> {
+    const of = (kind: LeafKind): Certificate[] => {
+      const all = this.trusted.map((generation) => this.ca(generation, kind))
+      return [...new Map(all.map((ca) => [ca.fingerprint, ca])).values()]
+    }
+    return { server: of('server'), peer: of('peer'), client: of('client') }
   }
 
   /** The newest certificate that this CA has signed; undefined if the CA is not trusted. */
@@ -175,10 +206,19 @@ export class PkiStore {
     if (!this.trusted.includes(ca)) {
       throw new DeployError({ message: `the CA of generation ${ca} cannot sign certificates: hosts do not trust it` })
     }
-    const issuer = await this.#issuer(ca)
-    const made = await Promise.all(
-      requests.map(async (request) => ({ request, leaf: await makeLeaf(issuer, request) })),
-    )
+    const reserved = reservedPeerName(this.#contents.state.cluster)
+    if (requests.some(({ kind, cn }) => kind !== 'peer' && cn === reserved))
+      throw usageError(
+        `the common name ${reserved} is reserved for the connections between members`,
+        'choose another one',
+      )
+    const made: { request: (typeof requests)[number]; leaf: Leaf }[] = []
+    for (const [authority, own] of Map.groupBy(requests, ({ kind }) => this.#authority(ca, kind))) {
+      const issuer = await this.#issuer(authority)
+      made.push(
+        ...(await Promise.all(own.map(async (request) => ({ request, leaf: await makeLeaf(issuer, request) })))),
+      )
+    }
     return this.#change(async (contents) => {
       const revision = contents.state.revision + 1
       const leaves = made.map(({ request: { name, kind }, leaf }) => {
@@ -211,6 +251,10 @@ export class PkiStore {
   /** From now on, hosts must trust only these CAs, among them the one that signs certificates. */
   async trustOnly(generations: readonly number[]): Promise<void> {
     await this.#changeState((state) => withTrusted(state, generations))
+  }
+
+  async setPeerName(peerName: PeerNameStage): Promise<void> {
+    await this.#changeState((state) => (state.peerName === peerName ? undefined : { ...state, peerName }))
   }
 
   /** Imports the CA of another tool as the target of a rotation. Returns its generation. */
@@ -275,20 +319,20 @@ export class PkiStore {
     await this.#changeState((state) => withoutEnded(state, isGone))
   }
 
-  #authority(generation: number): StoredCa {
-    const authority = this.#contents.authorities.get(generation)
+  #authority(generation: number, kind?: LeafKind): StoredCa {
+    const authority = authorityFor(this.authorities, generation, kind)
     if (authority) return authority
     throw new DeployError({ message: `${this.folder} has no CA of generation ${generation}` })
   }
 
-  async #issuer(generation: number): Promise<KeyPair> {
-    const { certificate, revision, hasNoKey } = this.#authority(generation)
+  async #issuer(ca: StoredCa): Promise<KeyPair> {
+    const { certificate, hasNoKey } = ca
     if (hasNoKey === true)
       throw refusedError({
         message: `no certificate can be issued: the key of the CA "${certificate.subject}" is lost`,
         next: 'replace the CA without downtime: etcd-deploy rotate-certs --ca',
       })
-    const key = await openCaKey(this.#keys(), revision)
+    const key = await openCaKey(this.#keys(), ca)
     if (matchesKey(certificate, key)) return { certificate, key }
     throw new DeployError({
       message: `the key of the CA "${certificate.subject}" in ${this.folder} belongs to another certificate`,
@@ -296,8 +340,7 @@ export class PkiStore {
   }
 
   #keys(): CaKeys {
-    const revisions = this.authorities.map(({ revision }) => revision)
-    return { folder: this.folder, revisions, passphrase: this.#passphrase }
+    return { folder: this.folder, places: this.authorities, passphrase: this.#passphrase }
   }
 
   /** Signed by the CA that signs certificates, or by the next one if its key is lost: etcd checks only the serials. The revision is the number of the CRL. */
@@ -305,7 +348,7 @@ export class PkiStore {
     const number = state.revision + 1
     const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
     const signer = this.canIssue ? state.ca.issues : (this.next ?? state.ca.issues)
-    const crl = await makeCrl(await this.#issuer(signer), { ...times, revoked, number })
+    const crl = await makeCrl(await this.#issuer(this.#authority(signer)), { ...times, revoked, number })
     return { contents: { ...contents, crl, state: { ...state, crl: number } }, files: { [crlFile]: crl } }
   }
 
@@ -337,8 +380,4 @@ export class PkiStore {
       next: 'run the same command again',
     })
   }
-}
-
-export function stateText(state: State): string {
-  return `${JSON.stringify(state, undefined, 2)}\n`
 }

@@ -13,7 +13,7 @@ import { isClientRevoked } from '../desired/revoked-clients.ts'
 /** With an expired CA, members refuse new connections, so a restarted member could not rejoin the cluster. */
 export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined, now: Date): Problem[] {
   if (store === undefined || cluster.tls.mode === 'off') return []
-  const { subject, notAfter } = store.ca()
+  const { subject, notAfter } = store.expiringCa()
   if (notAfter > now) return []
   const error = new DeployError({
     message: `the CA "${subject}" expired on ${notAfter.toISOString()}: members refuse every new connection`,
@@ -34,7 +34,9 @@ export function validityProblems(
 ): Problem[] {
   if (store === undefined || cluster.tls.mode === 'off') return []
   const others = new Set(cluster.nodes.map(({ name }) => name).filter((name) => !restarted.has(name)))
-  const authorities = store.trust().peer.map((certificate) => ({ of: 'the CA', certificate }))
+  const authorities = Object.values(store.trust())
+    .flat()
+    .map((certificate) => ({ of: 'the CA', certificate }))
   return [
     ...reachedHosts(observed).flatMap(([host, on]) => {
       const own = memberLeaves(cluster, host, store).map(({ certificate }) => ({ of: 'its certificate', certificate }))

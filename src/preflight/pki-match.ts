@@ -87,7 +87,7 @@ function isOurs(store: PkiStore, leaf: Certificate): boolean {
 function isPast(store: PkiStore, authorities: readonly Certificate[]): boolean {
   if (store.next === undefined || authorities.length === 0) return false
   const trusts = (ca: Certificate): boolean => authorities.some((each) => isSameCa(each, ca))
-  return trusts(store.ca(store.next)) && !store.trust().peer.every(trusts)
+  return trusts(store.ca(store.next, 'peer')) && !store.trust().peer.every(trusts)
 }
 
 export function certificatesIn(on: ReachedHost, path: string): Certificate[] {

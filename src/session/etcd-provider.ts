@@ -22,6 +22,7 @@ import { fittingFormation } from './fitting-formation.ts'
 import type { StageTarget, DesiredState, EtcdChange } from '../desired/state.ts'
 import { desiredMembers } from '../desired/build-members.ts'
 import { expiredCaProblems, validityProblems } from '../preflight/certificate-validity.ts'
+import { peerPortProblems } from '../preflight/peer-port.ts'
 import type { StoredState } from '../state/state.ts'
 import { readSecrets } from './step-inputs.ts'
 import type { ParsedProbe } from '../observe/probe/parsed.ts'
@@ -49,7 +50,8 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
     this.#cluster = clusterDuring?.(remaining) ?? remaining
     const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
-    this.#pki = new ClusterPki({ ...options, state, cluster: this.#cluster, replacesRevoked })
+    const isFirstUp = options.restores === undefined && options.operation === undefined
+    this.#pki = new ClusterPki({ ...options, state, cluster: this.#cluster, replacesRevoked, isFirstUp })
   }
 
   /** Reads `pki/`, which the first check needs. */
@@ -104,12 +106,15 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return clusterProblems(this.#options, { cluster: this.#cluster, store: this.#store, isFormed, left }, all)
   }
 
-  checkDesired = (_: DesiredState, all: ObservedState): Problem[] => {
+  checkDesired = ({ formation }: DesiredState, all: ObservedState): Problem[] => {
     const observed = withoutRemoved(this.#cluster, this.#options, all)
+    // `plan` of a new cluster has written nothing to `pki/`.
+    const isIsolating = this.#pki.peerName(this.#ready, formation) !== this.#ready?.peerName
     return [
       // An expired CA is no obstacle to its replacement.
       ...(this.#options.caChange === undefined ? expiredCaProblems(this.#cluster, this.#ready, new Date()) : []),
       ...validityProblems(this.#cluster, observed, this.#ready, this.#restarted()),
+      ...(this.#options.may === 'form' && !isIsolating ? peerPortProblems(this.#cluster, this.#ready) : []),
     ]
   }
 
@@ -159,6 +164,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
         observed,
         formation,
         store: ready,
+        peerName: this.#pki.peerName(ready, formation),
         due: mayWrite ? [] : due,
         brought: binaries === 'not-at-hand' ? undefined : binaries,
         secrets: await this.#secrets(),

@@ -91,7 +91,10 @@ export function withProof(
   const { peerCert, peerKey } = layoutOf(cluster)
   const files = change.script.files ?? []
   const paths = files.map(({ path }) => path)
-  const other = cluster.tls.mode === 'mutual' ? urlOfAnother(desired, observed, node) : ''
+  const other =
+    cluster.tls.mode === 'mutual' && trustsPeersAsClients(desired, change.host)
+      ? urlOfAnother(desired, observed, node)
+      : ''
   return {
     ...change,
     script: {
@@ -101,6 +104,14 @@ export function withProof(
     },
     explain: (failure) => explain(change, desired, first, failure),
   }
+}
+
+/** The test uses the client port of the other member, which rejects the certificates of a separate CA for peers. */
+function trustsPeersAsClients({ cluster, members }: DesiredState, host: NodeName): boolean {
+  const { clientCa, peerCa } = layoutOf(cluster)
+  const files = members.get(host)?.certificates.flatMap((group) => group.files) ?? []
+  const [client, peer] = [clientCa, peerCa].map((path) => files.find((file) => file.path === path)?.content.sha256)
+  return client === peer
 }
 
 /** Returns the current client URL of any other running member. The inventory may already have a new address for it. */

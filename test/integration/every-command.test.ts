@@ -122,13 +122,14 @@ test('the cluster gets the next release, and a member another address', async ()
   await expectData()
 })
 
-test('one survivor is recovered', async () => {
+test('one survivor is recovered, and admits only members at its peer port', async () => {
   const lost: NodeName[] = ['node2', 'node3']
   await hideHosts(lost)
   await Promise.all(lost.map((host) => hostOutput(host, 'pkill -KILL -x etcd; systemctl stop etcd')))
   await untilLeaderless('node1')
   await run('recover', ['--gone', lost.join(','), '--yes'])
   expect(nodesInFile(site)).toEqual(['node1'])
+  await run('tls isolate-peers', ['--allow-downtime'])
   await expectData(['node1'])
 })
 

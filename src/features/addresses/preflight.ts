@@ -29,11 +29,11 @@ export async function refuseUnissuable(
   observed: ObservedState,
 ): Promise<void> {
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
-  const ca = (await state.openPki())?.ca()
-  if (ca === undefined) return
-  refuseForbiddingCa(moving(cluster, moves), observed, ca)
+  const store = await state.openPki()
+  if (store === undefined) return
+  refuseForbiddingCa(moving(cluster, moves), observed, (kind) => store.ca(store.generation, kind))
   refuseWrongClock(observed, cluster.tls.leafDays)
-  refuseClockBefore(ca, observed, Date.now())
+  for (const ca of store.cas()) refuseClockBefore(ca, observed, Date.now())
 }
 
 /** Certificates contain addresses, but no ports. */

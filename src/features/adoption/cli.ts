@@ -32,6 +32,8 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     .option('--on <nodes>', 'with --convert: only these nodes (names, separated by commas)')
     .option('--ca-cert <file>', 'with --convert: certificate of the CA, if its key is not on the hosts')
     .option('--ca-key <file>', 'with --convert: private key of the CA')
+    .option('--peer-ca-cert <file>', 'with --convert: the same for the CA of the peers, if they have their own')
+    .option('--peer-ca-key <file>', 'with --convert: private key of that CA')
     .option(
       '--allow-access-changes',
       'with --convert or --revert: accept the listed changes of who may connect, or where',

@@ -18,5 +18,8 @@ export const certificates: Feature = {
       load: async () => (await import('./tls-enable/recorded.ts')).recordedTlsEnable,
     },
   },
-  status: async () => [(await import('./status.ts')).certificatesSection],
+  status: async () => [
+    (await import('./status.ts')).certificatesSection,
+    (await import('./peers/status.ts')).peerPortSection,
+  ],
 }

@@ -1,5 +1,5 @@
 import type { PkiStore } from '../../pki/store.ts'
-import { adminName } from '../../desired/certificate-requests.ts'
+import { wireCredentials } from '../../desired/peer-port.ts'
 import { memberLeafName } from '../../desired/certificate-names.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'
 import { observeWires } from '../../observe/network/tls-endpoints.ts'
@@ -19,7 +19,7 @@ export async function proveServed(context: Omit<ObserveContext, 'emit'>, store: 
   const proof: ServedProof = { stale: [], notSeen: [] }
   for (const [host, wire] of await observeWires(
     { ...context, connections },
-    store.leaf(adminName, 'client'),
+    wireCredentials(cluster, store),
     'metrics',
   ))
     for (const use of ['server', 'peer'] as const) {

@@ -1,4 +1,4 @@
-import { adminName } from '../../desired/certificate-requests.ts'
+import { wireCredentials } from '../../desired/peer-port.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
 import { runScript } from '../../engine/run-script.ts'
@@ -32,7 +32,7 @@ export async function measureDisks<T>(
   const connections = new Map(
     [...session.connections].filter(([name]) => reached(observed, name)?.process !== undefined),
   )
-  const read = () => observeWires({ ...session, connections }, pki?.leaf(adminName, 'client'))
+  const read = () => observeWires({ ...session, connections }, wireCredentials(session.cluster, pki))
   const first = await read()
   const hasFigures = (name: NodeName): boolean => {
     const metrics = first.get(name)?.metrics

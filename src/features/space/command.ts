@@ -1,4 +1,4 @@
-import { adminName } from '../../desired/certificate-requests.ts'
+import { wireCredentials } from '../../desired/peer-port.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { exitCode, type ExitCode } from '../../base/errors.ts'
 import { observeCompactor } from '../../observe/compactor.ts'
@@ -70,7 +70,7 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
 async function withPartInUse(session: Session, databases: Database[]): Promise<Database[]> {
   if (databases.every(({ inUseBytes }) => inUseBytes !== undefined)) return databases
   const pki = await session.state.openPki().catch(() => undefined)
-  const wires = await observeWires(session, pki?.leaf(adminName, 'client'))
+  const wires = await observeWires(session, wireCredentials(session.cluster, pki))
   return databases.map((database) => {
     const answer = wires.get(database.name)?.metrics
     return answer?.kind === 'read' ? { ...database, inUseBytes: answer.metrics.dbSizeInUseBytes } : database

@@ -9,7 +9,7 @@ import { askCluster, memberToAsk, type ClusterAnswers } from '../../observe/ask-
 import { observeDrift, standingOf, type ObservedDrift, type OperationProgress } from './drift.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import { EndedMemberWarning, endedMembersOf, endedWarning, returnedNodes } from '../../preflight/ended-members.ts'
-import { adminName } from '../../desired/certificate-requests.ts'
+import { wireCredentials } from '../../desired/peer-port.ts'
 import { checkRevoked } from '../../preflight/certificate-validity.ts'
 import { lostQuorumProblems } from '../../preflight/lost-host.ts'
 import { memberRemarks } from '../../preflight/remarks.ts'
@@ -49,7 +49,7 @@ export async function readStatus(
   const ended = endedMembersOf(session.cluster, pki)
   const [{ cluster, observed: first }, wire, operation, ofMachines] = await Promise.all([
     observeMembers(session),
-    observeWires(session, pki?.leaf(adminName, 'client')),
+    observeWires(session, wireCredentials(session.cluster, pki)),
     session.state.record.read(),
     readMachines(),
   ])

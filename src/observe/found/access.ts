@@ -88,13 +88,11 @@ export function keyOf(etcd: FoundEtcd, cert: string): string | undefined {
   return names.find((name) => name !== cert && etcd.keys.includes(name))
 }
 
-/** The key of the CA lies on most hosts beside its certificate. */
-export function caKeyOf(etcd: FoundEtcd): { cert: string; key: string } | undefined {
-  const server = certificateAt(etcd, fileOf(etcd, 'cert-file'))?.chain[0]
-  if (server === undefined) return undefined
-  const ca = issuerOf(etcd, server)
+/** The key of the CA lies on most hosts beside its certificate. By default, it is the CA of the server. */
+export function caKeyOf(etcd: FoundEtcd, ca = issuerOf(etcd)): { cert: string; key: string } | undefined {
+  if (ca === undefined) return undefined
   const copies = etcd.certificates.filter(({ chain }) =>
-    chain.some(({ fingerprint }) => fingerprint === ca?.fingerprint),
+    chain.some(({ fingerprint }) => fingerprint === ca.fingerprint),
   )
   for (const { path } of copies) {
     const base = path.replace(/\.[a-z]+$/, '')

@@ -61,6 +61,13 @@ export function issuerOf(etcd: FoundEtcd, leaf = leafOf(etcd, 'client')): Certif
   return leaf && caFileOf(etcd, leaf)?.chain.find((ca) => ca.isCa && signedBy(leaf, ca))
 }
 
+/** The CA of the member's peer certificate, if it is another one than that of its server certificate. */
+export function peerIssuerOf(etcd: FoundEtcd): Certificate | undefined {
+  const leaf = etcd.settings['listen-peer-urls']?.includes('https:') === true ? leafOf(etcd, 'peer') : undefined
+  const issuer = leaf && issuerOf(etcd, leaf)
+  return issuer?.fingerprint === issuerOf(etcd)?.fingerprint ? undefined : issuer
+}
+
 export function caFileOf(etcd: FoundEtcd, leaf: Certificate): CertificateFile | undefined {
   const trusted = ['trusted-ca-file', 'ca-file', 'peer-trusted-ca-file', 'peer-ca-file'].flatMap(
     (flag) => certificateAt(etcd, fileOf(etcd, flag)) ?? [],

@@ -28,10 +28,16 @@ export interface NotSeen {
   why: string
 }
 
+/**
+ * The admin's client certificate. Most peer ports accept it too, because it contains no address that could be wrong. One that admits only
+ * members gets the member's own peer certificate: with TLS 1.2, it would end the handshake otherwise.
+ */
+export type WireCredentials = Credentials & { peers?: ReadonlyMap<NodeName, Credentials | undefined> }
+
 /** Connects to the ports of all members. `without`: what the caller does not need. */
 export async function observeWires(
   { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
-  credentials: Credentials | undefined,
+  credentials: WireCredentials | undefined,
   without?: 'metrics',
 ): Promise<Map<NodeName, ObservedWire>> {
   const observed = await Promise.all(
@@ -63,7 +69,8 @@ export async function observeWire(
     port: node.peer.port,
   }
   const line = { connection, tls: cluster.tls.mode, ...context }
-  const [served, peer] = await Promise.all([onLine(line, clientPort, readMember), onLine(line, peerPort, readPeer)])
+  const asPeer = { ...line, credentials: line.credentials?.peers?.get(node.name) ?? line.credentials }
+  const [served, peer] = await Promise.all([onLine(line, clientPort, readMember), onLine(asPeer, peerPort, readPeer)])
   const answer = 'why' in served ? { server: notSeen(served.why), metrics: notSeen(served.why) } : served
   return { ...answer, peer: 'why' in peer ? notSeen(peer.why) : peer.peer }
 }
@@ -81,7 +88,7 @@ interface Port {
 interface Line {
   connection: Connection
   tls: Cluster['tls']['mode']
-  credentials: Credentials | undefined
+  credentials: WireCredentials | undefined
   signal: AbortSignal
   without?: 'metrics' | undefined
 }

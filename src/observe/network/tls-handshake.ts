@@ -12,7 +12,6 @@ import {
 import { readCertificate, type Certificate } from '../../pki/certificate.ts'
 import type { StoredLeaf } from '../../pki/store.ts'
 
-/** The admin's client certificate. Peer ports accept it too, because it contains no address that could be wrong. */
 export type Credentials = Pick<StoredLeaf, 'certificate' | 'key'>
 
 /**

@@ -3,7 +3,8 @@ import { expect } from 'vitest'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { importNextCa } from '../../integration/support/import-next-ca.ts'
 import { differing, servedSerials } from '../../integration/support/served-certificates.ts'
-import { storeOf } from '../../integration/support/store.ts'
+import { admittingAtPeerPort } from '../../integration/support/peer-port.ts'
+import { storeOf, tlsOf } from '../../integration/support/store.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
@@ -103,6 +104,20 @@ export const certificateOperations: readonly Operation[] = [
       const issue = ['certs', 'issue', name, '-i', site.file, '--out', join(site.folder, name)]
       await expectDone(runEtcdDeploy(issue, { timeoutMs: 60_000, env: site.env }))
       return { args: [name] }
+    },
+  },
+  {
+    command: 'tls isolate-peers',
+    clients: 'served',
+    leavesOther: true,
+    resets: true,
+    async begin(cluster) {
+      await cluster.renew()
+      return {
+        args: [],
+        clients: () => cluster.clients(),
+        end: async () => expect(await admittingAtPeerPort(hosts, await tlsOf(cluster.site, 'admin'))).toEqual([]),
+      }
     },
   },
   {

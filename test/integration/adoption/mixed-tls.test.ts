@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { copyFiles, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
+import { shakeHands } from '../../instruments/handshakes.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { siteOf, type FoundSite } from './found-site.ts'
 import { prepareHosts, runUnit, untilSucceeds } from './hand-made.ts'
-import { expectDone } from '../support/run-events.ts'
+import { expectDone, summaryOf } from '../support/run-events.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const
 const etcdctl = 'etcdctl --endpoints https://127.0.0.1:2379 --insecure-transport=false --insecure-skip-tls-verify'
@@ -104,16 +105,20 @@ describe('from auto-tls to a conversion', { timeout: 200_000 }, () => {
       PEER_CLIENT_CERT_AUTH: 'true',
     })
     await round({}, 'https')
-    expect(await obstacles()).toEqual([expect.stringContaining('different CAs')])
+    expect(await obstacles()).toEqual([])
     await expectDone(site.run('status'))
   })
 
-  test('moves the peers to the CA of the clients, and is converted', async () => {
-    for (const host of hosts) await hostOutput(host, 'cd /etc/tls; cat peers-ca.crt clients-ca.crt >both.crt')
-    await round({ PEER_TRUSTED_CA_FILE: '/etc/tls/both.crt' })
-    await round(peerFiles('clients'))
-    await round({ PEER_TRUSTED_CA_FILE: '/etc/tls/clients-ca.crt', PEER_CERT_ALLOWED_CN: 'member' })
-    expect(await obstacles()).toEqual([])
+  test('is converted with its two CAs, and has two after a CA rotation', async () => {
+    const issuers = (): Promise<string[]> =>
+      Promise.all([2379, 2380].map(async (port) => (await shakeHands(labHost('node1').address, port)).issuer))
     await expectDone(site.run('adopt --convert --yes'))
+    const renewal = await site.run('rotate-certs')
+    expect(renewal.code, renewal.stdout).toBe(0)
+    expect(await issuers()).toEqual(['CN=clients', 'CN=peers'])
+    expect(summaryOf(await site.run('tls isolate-peers')).changed).toEqual([])
+    await expectDone(site.run('rotate-certs --ca --no-pause --no-snapshot'))
+    expect(await issuers()).toEqual([expect.stringMatching(/^CN=etcd CA /), expect.stringMatching(/^CN=etcd peer CA /)])
+    for (const command of ['certs list', 'status']) await expectDone(site.run(command))
   })
 })

@@ -4,6 +4,7 @@ import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
 import { holdPackages, renewApiserverClient } from './offers.ts'
+import { issuerOf, peerIssuerOf } from '../../../observe/found/admission.ts'
 import { caKeyOf } from '../../../observe/found/access.ts'
 
 /** After a conversion: what could still destroy the cluster, what its clients need, and where copies of the CA's key are. */
@@ -27,8 +28,8 @@ export async function reportAftermath(
   if (isKubeadm && isForPeople) answer(kubeadmConfig(cluster))
   else if (isKubeadm) emit({ type: 'note', message: kubeadmConfig(cluster) })
   const keys = [...etcds].flatMap(([name, etcd]) => {
-    const key = caKeyOf(etcd)?.key
-    return key === undefined ? [] : [`${name}: ${key}`]
+    const cas = [issuerOf(etcd), peerIssuerOf(etcd)].filter((ca) => ca !== undefined)
+    return cas.flatMap((ca) => caKeyOf(etcd, ca) ?? []).map(({ key }) => `${name}: ${key}`)
   })
   if (store !== undefined && !store.canIssue)
     emit({

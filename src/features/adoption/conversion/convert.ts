@@ -1,7 +1,7 @@
 import { activeAlarms } from '../../../observe/active-alarms.ts'
 import { refusalOn, warningOn, type Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
+import { refusedError, type ExitCode } from '../../../base/errors.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { starterText } from '../../../etcd/found-member.ts'
 import type { NodeName } from '../../../inventory/model.ts'
@@ -12,8 +12,6 @@ import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { findEtcd } from '../../../session/found/find-etcd.ts'
 import { isHealthy, memberList } from '../../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import type { KeyPair } from '../../../pki/ca.ts'
-import { readForeignCa } from '../../../pki/read-foreign-ca.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../../session/confirm.ts'
 import { observeMembers } from '../../../session/found/observe-members.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
@@ -23,7 +21,9 @@ import { checkSameData } from '../../../session/same-data.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { reportAftermath } from './aftermath.ts'
-import { foundCa, importCertificates } from './import-certificates.ts'
+import { foundCas } from '../survey/found-cas.ts'
+import { givenCas, refuseHalfGiven, refuseOtherCas, type CaOptions } from './given-cas.ts'
+import { importCertificates } from './import-certificates.ts'
 import { askForConsent, withAccepted, type ConsentOptions } from '../differences/consent.ts'
 import { accessOption, compareMembers, futurePki } from '../differences/differences.ts'
 import { obstaclesOf, pairsOf } from '../survey/found-members.ts'
@@ -35,18 +35,14 @@ import { securePeerUrl } from './secure-peer-url.ts'
 import { refuseUnread } from '../survey/unread-hosts.ts'
 import { adopting } from '../change.ts'
 
-export interface ConvertOptions extends OperationOptions, ConsentOptions {
-  caCert?: string
-  caKey?: string
-}
+export interface ConvertOptions extends OperationOptions, ConsentOptions, CaOptions {}
 
 const operationName = 'adopt'
 
 /** Converts the members of the inventory that another tool has set up. An interrupted conversion resumes with the same command. */
 export function convert(options: ConvertOptions): Promise<ExitCode> {
   return withSession({ command: 'adopt --convert' }, options, async (session) => {
-    if ((options.caCert === undefined) !== (options.caKey === undefined))
-      throw usageError('--ca-cert and --ca-key belong together')
+    refuseHalfGiven(options)
     let cluster = session.cluster
     return runOperation(session, options, {
       name: operationName,
@@ -84,16 +80,17 @@ async function decide(session: Session, options: ConvertOptions, { observed, own
     return undefined
   }
   const etcds = await foundEtcds(session, open)
-  const ca = store === undefined ? foundCa(etcds) : undefined
-  const given = await givenCa(options)
+  const given = await givenCas(options)
   // Members that are not converted now need their certificates too, and their hosts may have the key of the CA.
   const others =
     store === undefined
       ? [...observed.hosts.keys()].filter((name) => !etcds.has(name) && reached(observed, name) !== undefined)
       : []
   const all = new Map([...etcds, ...(await foundEtcds(session, others))])
+  const cas = store === undefined ? foundCas(all, given) : []
+  refuseOtherCas(given, cas)
   const pairs = pairsOf(cluster, etcds, observed)
-  const pki = futurePki(cluster, [...all.values()], { store, hasKey: given !== undefined })
+  const pki = futurePki(cluster, [...all.values()], { store, given })
   const { differences, obstacles } = compareMembers(cluster, pairs, pki)
   const named = `etcd-deploy adopt --convert${namedInventory(options)}`
   const finish = differences.some(({ access }) => access !== undefined) ? `${named} ${accessOption}` : named
@@ -119,9 +116,9 @@ async function decide(session: Session, options: ConvertOptions, { observed, own
       if (own !== undefined) return
       warnOfV2Keys(session, observed)
       for (const message of hostNotes(etcds)) emit({ type: 'note', message })
-      const key = given === undefined ? ca?.at : undefined
-      const copies =
-        key === undefined ? '' : `, and copy the key of its CA (${key.key} on ${key.name}) to ${cluster.pki.dir}`
+      const keys = cas.flatMap(({ at, given: key }) => (at === undefined || key ? [] : [`${at.key} on ${at.name}`]))
+      const which = keys.length > 1 ? 'keys of its CAs' : 'key of its CA'
+      const copies = keys.length === 0 ? '' : `, and copy the ${which} (${keys.join(', ')}) to ${cluster.pki.dir}`
       const question = `Convert ${open.join(', ')}, one member after the other, with the same data${copies}?`
       if ([...etcds.values()].some(({ starter }) => starter.kind === 'manifest'))
         emit({
@@ -158,7 +155,7 @@ async function checkWithoutLogin(
   observed: ObservedState,
 ): Promise<void> {
   const { cluster } = session
-  await givenCa(options)
+  await givenCas(options)
   const etcds = new Map([...all].filter(([name]) => session.on?.has(name) !== false))
   const obstacles = [
     // The missing login is no obstacle, as the certificate will provide it.
@@ -169,12 +166,6 @@ async function checkWithoutLogin(
     ...checkName(session, observed),
     ...obstacles.flatMap(({ member, message, next }) => refusalOn(member, { message, next })),
   ])
-}
-
-async function givenCa({ caCert: cert, caKey: key }: ConvertOptions): Promise<KeyPair | undefined> {
-  if (cert === undefined || key === undefined) return undefined
-  const noPassphrase = (): Promise<never> => Promise.reject(usageError(`${key} is encrypted: decrypt it first`))
-  return readForeignCa({ cert, key }, new Date(), noPassphrase)
 }
 
 async function foundEtcds(session: Session, names: readonly NodeName[]): Promise<ReadonlyMap<NodeName, FoundEtcd>> {

@@ -4,67 +4,57 @@ import { DeployError, refusedError } from '../../../base/errors.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import type { NodeName } from '../../../inventory/model.ts'
-import { caKeyOf, clientCertificates, keyOf } from '../../../observe/found/access.ts'
-import { issuerOf, revocationsOf } from '../../../observe/found/admission.ts'
+import { clientCertificates, keyOf } from '../../../observe/found/access.ts'
+import { revocationsOf } from '../../../observe/found/admission.ts'
 import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from '../../../observe/found/etcd.ts'
 import type { KeyPair } from '../../../pki/ca.ts'
-import { matchesKey, type Certificate } from '../../../pki/certificate.ts'
+import { matchesKey } from '../../../pki/certificate.ts'
 import { readForeignKey } from '../../../pki/foreign-key.ts'
+import type { StorableCa } from '../../../pki/files.ts'
+import { foundCas, type FoundCa } from '../survey/found-cas.ts'
 import { keyPem } from '../../../pki/keys.ts'
 import type { AdoptedPki } from '../../../pki/open.ts'
 import { Secret } from '../../../base/secret.ts'
 import type { Session } from '../../../session/session.ts'
 
-export interface FoundCa {
-  certificate: Certificate
-  /** The host and path of its key. */
-  at: { name: NodeName; key: string } | undefined
-}
-
-/** The CA that has signed the certificates of the members. */
+/** The CA that has signed the server certificates of the members. */
 export function foundCa(etcds: ReadonlyMap<NodeName, FoundEtcd>): FoundCa | undefined {
-  for (const [, etcd] of etcds) {
-    const certificate = issuerOf(etcd)
-    if (certificate === undefined) continue
-    const holder = [...etcds].flatMap(([name, each]) => {
-      const files = caKeyOf(each)
-      return files === undefined ? [] : [{ name, key: files.key }]
-    })[0]
-    return { certificate, at: holder }
-  }
-  return undefined
+  return foundCas(etcds)[0]
 }
 
 /**
  * Creates `pki/` with the certificates and keys that the members use now, so that a conversion changes none of them. Without TLS, it only records
- * the cluster. `given`: the CA with its key, if the user has it.
+ * the cluster. `given`: the CAs with their keys, if the user has them.
  */
 export async function importCertificates(
   session: Session,
   etcds: ReadonlyMap<NodeName, FoundEtcd>,
-  { clusterId, given }: { clusterId: string; given: KeyPair | undefined },
+  { clusterId, given }: { clusterId: string; given: readonly KeyPair[] | undefined },
 ): Promise<void> {
   const { cluster } = session
   const formed = { clusterId, token: randomBytes(16).toString('hex'), formedAt: new Date().toISOString() }
-  const found = foundCa(etcds)
-  if (cluster.tls.mode === 'off' || found === undefined) {
+  const found = foundCas(etcds, given)
+  if (cluster.tls.mode === 'off' || found.length === 0) {
     const store = await session.state.createPki(cluster.tls, new Date())
     await store.rememberFormed({ ...formed, formedAt: new Date() })
     return
   }
-  const { certificate, at } = found
-  const key = given?.key ?? (at && (await readKeys(session, at.name, [at.key]))[0])
-  if (key !== undefined && !matchesKey(certificate, key))
-    throw refusedError({ message: `the key does not belong to "${certificate.subject}", the CA of the members` })
+  const cas = await Promise.all(found.map((ca) => withKey(session, ca)))
   const leaves = (await Promise.all([...etcds].map(([name, etcd]) => leavesOf(session, name, etcd)))).flat()
-  const admin = key === undefined ? await clientLeaf(session, etcds) : []
+  const admin = cas[0]?.key === undefined ? await clientLeaf(session, etcds) : []
   const pki: AdoptedPki = {
-    ca: { certificate, key },
+    cas,
     leaves: [...leaves, ...admin],
     formed,
     revoked: revocationsOf(etcds.values()),
   }
   await session.state.adoptPki(cluster.tls, pki)
+}
+
+async function withKey(session: Session, { at, given, ...ca }: FoundCa): Promise<StorableCa> {
+  const key = given ?? (at && (await readKeys(session, at.name, [at.key]))[0])
+  if (key === undefined || matchesKey(ca.certificate, key)) return { ...ca, key }
+  throw refusedError({ message: `the key does not belong to "${ca.certificate.subject}", the CA of the members` })
 }
 
 async function leavesOf(session: Session, name: NodeName, etcd: FoundEtcd): Promise<AdoptedPki['leaves']> {

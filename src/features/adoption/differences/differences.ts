@@ -2,10 +2,11 @@ import { parse } from 'yaml'
 import { socketsIn } from '../../../etcd/listening.ts'
 import { isWildcard, listensOf } from '../../../etcd/urls.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
-import { caKeyOf } from '../../../observe/found/access.ts'
-import { issuerOf, revocationsOf } from '../../../observe/found/admission.ts'
+import { revocationsOf } from '../../../observe/found/admission.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { readSettings } from '../../../observe/found/settings.ts'
+import type { KeyPair } from '../../../pki/ca.ts'
+import { foundCas, type FoundCa } from '../survey/found-cas.ts'
 import { canonicalSerial } from '../../../pki/certificate.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { effectsOf, flagEffect, type Effect } from './effects.ts'
@@ -93,17 +94,18 @@ export const ignoredNow = 'ignored by etcd'
 
 export const newCa = 'a new CA'
 
-/** `hasKey`: the user has named the key of the CA. Without any key, the conversion adds a CA of its own. */
+/** `given`: the CAs whose keys the user has named. If a key is missing, the conversion adds a CA of its own. */
 export function futurePki(
   { tls }: Cluster,
   etcds: readonly FoundEtcd[],
-  { store, hasKey = false }: { store?: PkiStore | undefined; hasKey?: boolean } = {},
+  { store, given = [] }: { store?: PkiStore | undefined; given?: readonly KeyPair[] } = {},
 ): FuturePki {
   const found = [...revocationsOf(etcds), ...(store?.revoked ?? [])].map(({ serial }) => serial)
   const revoked = [...new Set([...found, ...(tls.revoked ?? []).map(canonicalSerial)])]
-  if (store !== undefined) return { trusted: store.trust().client, revoked, canIssue: store.canIssue }
-  const ca = etcds.flatMap((etcd) => issuerOf(etcd) ?? []).slice(0, 1)
-  const canIssue = hasKey || ca.length === 0 || etcds.some((etcd) => caKeyOf(etcd) !== undefined)
-  const own = { subject: newCa, name: {}, fingerprint: '' }
-  return { trusted: canIssue && ca.length > 0 ? ca : [...ca, own], revoked, canIssue }
+  if (store !== undefined) return { trusted: store.trust(), revoked, canIssue: store.canIssue }
+  const cas = foundCas(new Map(etcds.map((etcd, index) => [String(index), etcd])), given)
+  const canIssue = cas.every((ca) => ca.given !== undefined || ca.at !== undefined)
+  const own = canIssue && cas.length > 0 ? [] : [{ subject: newCa, name: {}, fingerprint: '' }]
+  const trusting = (ca: FoundCa | undefined) => [...(ca === undefined ? [] : [ca.certificate]), ...own]
+  return { trusted: { client: trusting(cas[0]), peer: trusting(cas.at(-1)) }, revoked, canIssue }
 }

@@ -15,7 +15,7 @@ export type ReadMember = SurveyedMember & { etcd: FoundEtcd }
 
 /** What `pki/` has after the certificates are imported. */
 export interface FuturePki {
-  trusted: readonly Authority[]
+  trusted: Record<Port, readonly Authority[]>
   revoked: readonly string[]
   canIssue: boolean
 }
@@ -62,7 +62,7 @@ export function runningLater(all: Cluster, node: Node, now: ReadMember, pki: Fut
       ...(gomaxprocs === undefined ? [] : [`Environment=GOMAXPROCS=${gomaxprocs}`]),
     ],
     proxies: proxyVariables.filter((name) => !/^no_/i.test(name) && dropIn.some((line) => line.includes(`${name}=`))),
-    trusted: byPort(() => pki.trusted),
+    trusted: pki.trusted,
     // Both ports get one list. A revoked client was never a peer, so that changes nothing for peers.
     revoked: { client: pki.revoked, peer: pki.revoked.filter((serial) => ownPeers.has(serial)) },
     presents: byPort((port) => {

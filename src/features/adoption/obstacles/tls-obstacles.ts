@@ -1,10 +1,10 @@
-import { issuerOf } from '../../../observe/found/admission.ts'
+import { issuerOf, trustedAt } from '../../../observe/found/admission.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '../../../observe/found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
 
 type Fix = Omit<Obstacle, 'member'>
 
-/** etcd-deploy manages members without TLS, and members with one CA for clients and peers. */
+/** etcd-deploy manages members without TLS, and members with one CA for clients and the same or another one for peers. */
 export function tlsObstacles(etcd: FoundEtcd, isAlone: boolean): Fix[] {
   const { settings } = etcd
   const clients = (settings['listen-client-urls'] ?? 'http:').includes('https:')
@@ -23,7 +23,10 @@ export function tlsObstacles(etcd: FoundEtcd, isAlone: boolean): Fix[] {
   )
   if (server === undefined || peer === undefined) return [unreadable]
   const [one, other] = [server, peer].map((leaf) => issuerOf(etcd, leaf)?.fingerprint)
-  return one === other ? [] : [twoCas]
+  if (one === other) return []
+  if (other === undefined) return [unknownPeerCa]
+  const ofClients = new Set(trustedAt(etcd, 'client').map(({ fingerprint }) => fingerprint))
+  return ofClients.has(other) && !ofClients.has(one ?? '') ? [serverCaApart] : []
 }
 
 function inRounds(message: string, rounds: readonly string[]): Fix {
@@ -53,11 +56,14 @@ const peersOnly = inRounds('it uses TLS only for its peers', [
   'once all clients use https, remove the http URLs, and set https in advertise-client-urls',
 ])
 
-const twoCas = inRounds('clients and peers use different CAs, and etcd-deploy manages only one', [
-  "append the clients' CA to peer-trusted-ca-file",
-  "set peer-cert-file and peer-key-file to a certificate of the clients' CA",
-  'remove the previous CA from peer-trusted-ca-file, and set peer-cert-allowed-cn, so that no client can act as a peer',
+const serverCaApart = inRounds('its server certificate is of another CA than those of its clients and peers', [
+  "set cert-file and key-file to a certificate of the clients' CA, once all clients trust that CA",
 ])
+
+const unknownPeerCa: Fix = {
+  message: 'the CA of its peer certificate was not found on its host',
+  next: 'put the certificate of that CA, in a file of its own, beside peer-cert-file on each host',
+}
 
 const unreadable: Fix = {
   message: 'its certificates cannot be read',

@@ -85,5 +85,7 @@ function whyNot(cluster: Cluster, name: string, observed: ObservedState, store: 
     return refused(`its peer URL is ${peerUrl(cluster, node)} now, and its previous set-up has ${adopted.peerUrl}`)
   if (store !== undefined && cluster.tls.mode !== 'off' && !store.trusted.includes(1))
     return refused('the members no longer trust the CA of its previous certificates')
+  if (store?.peerName === 'required' && cluster.tls.mode !== 'off')
+    return refused('the peer port admits only members now, and would reject its previous peer certificate')
   return []
 }

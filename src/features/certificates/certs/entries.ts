@@ -1,5 +1,6 @@
+import { kindsOf } from '../../../pki/authorities.ts'
 import type { PkiStore, StoredLeaf } from '../../../pki/store.ts'
-import type { CertificateEntry, ObservedCertificate, Use } from './entry.ts'
+import { bundleKinds, type CertificateEntry, type ObservedCertificate, type Use } from './entry.ts'
 
 /** Lists every certificate of a cluster: of CAs, members and clients. With `issued`, the list has replaced certificates too. */
 export function certificateEntries(
@@ -14,16 +15,20 @@ export function certificateEntries(
 function authorityEntries(store: PkiStore, observed: readonly ObservedCertificate[]): CertificateEntry[] {
   const onHosts = observed.filter(({ use }) => use === 'CA')
   const files = new Map(onHosts.map(({ host, name }) => [`${host} ${name}`, { host, name }]))
-  const ours = store.authorities.map(({ generation, certificate }): CertificateEntry => {
+  const ours = store.authorities.map((ca): CertificateEntry => {
+    const { generation, certificate } = ca
+    const kinds = kindsOf(store.authorities, ca)
     const copies = onHosts.filter((each) => each.certificate.fingerprint === certificate.fingerprint)
     const trusted = store.trusted.includes(generation)
     const isImportedTarget = generation === store.importedTarget
     const missing = [...files.values()].filter(
-      ({ host, name }) => !copies.some((each) => each.host === host && each.name === name),
+      ({ host, name }) =>
+        kinds.some((kind) => bundleKinds[name] === kind) &&
+        !copies.some((each) => each.host === host && each.name === name),
     )
     return {
       use: 'CA',
-      name: String(generation),
+      name: ca.kinds === undefined ? String(generation) : `${generation} (${kinds.join(', ')})`,
       state:
         generation === store.generation ? 'issuing' : trusted ? 'trusted' : isImportedTarget ? 'imported' : 'former',
       generation,

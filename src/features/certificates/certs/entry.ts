@@ -31,3 +31,10 @@ export interface CertificateEntry {
   /** The differences between `pki/`, the disks and the served certificates, one line each. */
   mismatches: string[]
 }
+
+/** The kind of certificates that each bundle of a host verifies. */
+export const bundleKinds: Readonly<Record<string, LeafKind>> = {
+  'client-ca.crt': 'client',
+  'peer-ca.crt': 'peer',
+  'admin ca.crt': 'server',
+}

@@ -2,6 +2,7 @@ import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { readCertificates, type Certificate } from '../../../pki/certificate.ts'
 import type { PkiStore } from '../../../pki/store.ts'
+import { wireCredentials } from '../../../desired/peer-port.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { memberLeafName } from '../../../desired/certificate-names.ts'
 import { observeHosts, type ObserveContext } from '../../../observe/hosts.ts'
@@ -20,7 +21,7 @@ export async function observeCertificates(context: ObserveContext, store: PkiSto
   const { cluster } = context
   const [observed, wires] = await Promise.all([
     observeHosts(context),
-    cluster.tls.mode === 'off' ? new Map() : observeWires(context, store.leaf(adminName, 'client'), 'metrics'),
+    cluster.tls.mode === 'off' ? new Map() : observeWires(context, wireCredentials(cluster, store), 'metrics'),
   ])
   return observedCertificates(cluster, observed, wires)
 }

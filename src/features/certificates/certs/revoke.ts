@@ -9,12 +9,9 @@ import { adminName } from '../../../desired/certificate-requests.ts'
 import { recordedOperation } from '../../../preflight/unfinished.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import { withSession, type Session } from '../../../session/session.ts'
-import type { Host } from '../../../host/host.ts'
 import { localClientAddress } from '../../../etcd/urls.ts'
-import type { Node } from '../../../inventory/model.ts'
-import { askVersion } from '../ask-version.ts'
-import { shakeHands } from '../../../observe/network/tls-handshake.ts'
-import { observeHosts, type ObserveContext } from '../../../observe/hosts.ts'
+import { proveRefused } from '../verify-refused.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { reached, reachedHosts } from '../../../observe/state.ts'
 import type { ClusterChange } from '../../../session/cluster-change.ts'
 import { certificatesBeside } from '../../../session/operation/beside.ts'
@@ -95,7 +92,11 @@ async function prove(session: Session, store: PkiStore, leaf: StoredLeaf): Promi
     const message = `could not check that members reject ${leaf.name}: pki/ has no valid certificate to compare with`
     return session.emit({ type: 'warning', message })
   }
-  const { refused, admitted, notSeen } = await proveRefused(session, leaf, valid)
+  const { refused, admitted, notSeen } = await proveRefused(session, leaf, (node) => ({
+    address: localClientAddress(node),
+    port: node.client.port,
+    valid,
+  }))
   for (const { host, why } of notSeen)
     session.emit({ type: 'warning', host, message: `could not check that it rejects ${leaf.name}: ${why}` })
   if (refused.length > 0)
@@ -113,57 +114,4 @@ async function prove(session: Session, store: PkiStore, leaf: StoredLeaf): Promi
       'if they do not: etcd-deploy restart',
     ],
   })
-}
-
-interface RefusalProof {
-  refused: string[]
-  /** Members that still accept the certificate. */
-  admitted: string[]
-  notSeen: { host: string; why: string }[]
-}
-
-/** Connects to the client port of every member with the revoked certificate, to verify that the member uses the revocation list. */
-async function proveRefused(
-  { cluster, connections, signal }: Omit<ObserveContext, 'emit'>,
-  revoked: StoredLeaf,
-  valid: StoredLeaf,
-): Promise<RefusalProof> {
-  const tried = await Promise.all(
-    cluster.nodes.map(async (node) => {
-      const connection = connections.get(node.name)
-      if (connection?.kind !== 'connected') return undefined
-      const within = AbortSignal.any([signal, AbortSignal.timeout(5000)])
-      const answers = (leaf: StoredLeaf): Promise<boolean> => isAnswered(node, connection.host, leaf, within)
-      try {
-        // A member that accepts no certificate at all proves nothing.
-        if (!(await answers(valid))) return { host: node.name, why: 'it does not accept a valid certificate either' }
-        return { host: node.name, refuses: !(await answers(revoked)) }
-      } catch (error) {
-        signal.throwIfAborted()
-        return { host: node.name, why: (error as Error).message }
-      }
-    }),
-  )
-  const observed = tried.filter((each) => each !== undefined)
-  return {
-    refused: observed.flatMap(({ host, refuses }) => (refuses === true ? host : [])),
-    admitted: observed.flatMap(({ host, refuses }) => (refuses === false ? host : [])),
-    notSeen: observed.flatMap(({ host, why }) => (why === undefined ? [] : [{ host, why }])),
-  }
-}
-
-/** Throws if no connection is possible. Waits for an answer, because TLS 1.3 rejects a client certificate only after the handshake. */
-async function isAnswered(node: Node, host: Host, leaf: StoredLeaf, signal: AbortSignal): Promise<boolean> {
-  const socket = await host.dial(localClientAddress(node), node.client.port, signal)
-  socket.on('error', () => {})
-  try {
-    const { secure } = await shakeHands(socket, leaf, signal)
-    await askVersion(secure, signal)
-    return true
-  } catch {
-    signal.throwIfAborted()
-    return false
-  } finally {
-    socket.destroy()
-  }
 }

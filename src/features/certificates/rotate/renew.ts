@@ -157,7 +157,7 @@ async function warnOfCopies(
 }
 
 function warnOfCa({ emit }: Session, { ifExpiring = 30 }: RotateOptions, store: PkiStore): void {
-  const ca = store.ca()
+  const ca = store.expiringCa()
   if (daysLeft(ca, new Date()) >= ifExpiring) return
   emit({
     type: 'warning',

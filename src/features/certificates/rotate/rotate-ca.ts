@@ -62,7 +62,7 @@ async function decide(
   }
   const aborting = options.abort === true || own?.args['direction'] === 'back'
   const from = beganAt(store, own)
-  const expired = store.ca(from).notAfter.getTime() <= hostsClockMs(observed, Date.now(), cluster.tls.leafDays)
+  const expired = store.expiringCa(from).notAfter.getTime() <= hostsClockMs(observed, Date.now(), cluster.tls.leafDays)
   const rotation = { from, to: nextCa(session, observed, options), ...(expired && { restartTogether: true as const }) }
   const handedOut = store.issued.some(
     ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
@@ -158,8 +158,8 @@ function nothingToDo(store: PkiStore, options: RotateOptions): string | undefine
 const justRotatedMs = 60 * 60_000
 
 function doneText(store: PkiStore): string {
-  const { subject, notAfter } = store.ca()
-  return `members trust only "${subject}", valid until ${notAfter.toISOString().slice(0, 10)}`
+  const subjects = store.cas().map(({ subject }) => `"${subject}"`)
+  return `members trust only ${subjects.join(' and ')}, valid until ${store.expiringCa().notAfter.toISOString().slice(0, 10)}`
 }
 
 function beganAt(store: PkiStore, own: OperationRecord | undefined): number {
@@ -181,7 +181,7 @@ function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, e
   if (!expired) return []
   return refusal({
     message: 'the old CA has expired, so the rotation cannot be cancelled',
-    answered: `valid until ${store.ca(from).notAfter.toISOString()}`,
+    answered: `valid until ${store.expiringCa(from).notAfter.toISOString()}`,
     next: 'finish it: etcd-deploy rotate-certs --ca --continue',
   })
 }
@@ -201,7 +201,7 @@ function refuseUnfit({ cluster }: Session, store: PkiStore, observed: ObservedSt
   const target = store.next ?? (to === 'imported' ? store.importedTarget : undefined)
   if (target === undefined) return
   try {
-    refuseForbiddingCa(cluster, observed, store.ca(target))
+    refuseForbiddingCa(cluster, observed, (kind) => store.ca(target, kind))
   } catch (error) {
     if (store.next === undefined || !(error instanceof DeployError)) throw error
     const { code, message, next } = error
@@ -215,10 +215,9 @@ function refuseUnfit({ cluster }: Session, store: PkiStore, observed: ObservedSt
 }
 
 function nextCa({ cluster }: Session, observed: ObservedState, { to }: RotateOptions): NextCa {
-  if (to === 'imported') return { from: 'imported' }
   const { key, subject, caYears: years } = cluster.tls
   const { notBefore } = issueTimes(observed, Date.now(), cluster.tls.leafDays)
-  return { from: 'new', key, subject, years, notBefore }
+  return { from: to ?? 'new', key, subject, years, notBefore }
 }
 
 /** Returns the record of the unfinished rotation with the direction of this command, or a new record. */

@@ -5,7 +5,7 @@ import { abort, allowDowntime, noSnapshot, withFile, withHostOptions } from '../
 import { withoutMachines } from '../rotate/cli.ts'
 
 export function addTls(root: Command, end: (code: ExitCode) => void): void {
-  const tls = root.command('tls').description('enable TLS').exitOverride()
+  const tls = root.command('tls').description('enable TLS, or admit only members at the peer port').exitOverride()
   withHostOptions(tls.command('enable'), ['tls enable', 'tls enable --mode server', 'tls enable --continue'])
     .description('enable TLS on a running cluster, without downtime')
     .argument('[inventory]', 'inventory file')
@@ -19,4 +19,11 @@ export function addTls(root: Command, end: (code: ExitCode) => void): void {
     .option('--without <names>', withoutMachines)
     .option('--no-snapshot', noSnapshot)
     .action(async (file, options) => end(await (await import('./command.ts')).tlsEnable(withFile(options, file))))
+  withHostOptions(tls.command('isolate-peers'), ['tls isolate-peers'])
+    .description('admit only members at the peer port, where etcd checks no roles; needs no downtime')
+    .argument('[inventory]', 'inventory file')
+    .option('--allow-downtime', allowDowntime)
+    .action(async (file, options) =>
+      end(await (await import('../peers/command.ts')).isolatePeers(withFile(options, file))),
+    )
 }

@@ -1,0 +1,12 @@
+import { certificates, definePlaybook, discardRollbackFiles, rollingRestart, stage, start } from 'etcd-deploy'
+
+/** etcd reads certificates at each handshake, so all members have the reserved name before the first one requires it. */
+export const namePeers = definePlaybook({
+  name: 'tls isolate-peers',
+  stages: [stage('peer certificates have a name of their own', [discardRollbackFiles, certificates, start])],
+})
+
+export const admitPeers = definePlaybook({
+  name: 'tls isolate-peers',
+  stages: [stage('the peer port admits only members', [discardRollbackFiles, certificates, start, rollingRestart])],
+})

@@ -1,0 +1,42 @@
+import { refusedError, usageError } from '../../../base/errors.ts'
+import type { KeyPair } from '../../../pki/ca.ts'
+import { isSameCa } from '../../../pki/certificate.ts'
+import { readForeignCa } from '../../../pki/read-foreign-ca.ts'
+import type { FoundCa } from '../survey/found-cas.ts'
+
+export interface CaOptions {
+  caCert?: string
+  caKey?: string
+  peerCaCert?: string
+  peerCaKey?: string
+}
+
+export function refuseHalfGiven(options: CaOptions): void {
+  for (const { flag, cert, key } of filesOf(options))
+    if ((cert === undefined) !== (key === undefined)) throw usageError(`${flag}-cert and ${flag}-key belong together`)
+}
+
+/** Reads the CAs whose keys are not on the hosts. */
+export function givenCas(options: CaOptions): Promise<KeyPair[]> {
+  return Promise.all(
+    filesOf(options).flatMap(({ cert, key }) => {
+      if (cert === undefined || key === undefined) return []
+      const noPassphrase = (): Promise<never> => Promise.reject(usageError(`${key} is encrypted: decrypt it first`))
+      return [readForeignCa({ cert, key }, new Date(), noPassphrase)]
+    }),
+  )
+}
+
+export function refuseOtherCas(given: readonly KeyPair[], found: readonly FoundCa[]): void {
+  const isFound = ({ certificate }: KeyPair): boolean => found.some((ca) => isSameCa(ca.certificate, certificate))
+  if (found.length === 0 || given.every(isFound)) return
+  const subjects = found.map(({ certificate }) => `"${certificate.subject}"`).join(' or ')
+  throw refusedError({ message: `the key does not belong to ${subjects}, the CA of the members` })
+}
+
+function filesOf({ caCert, caKey, peerCaCert, peerCaKey }: CaOptions) {
+  return [
+    { flag: '--ca', cert: caCert, key: caKey },
+    { flag: '--peer-ca', cert: peerCaCert, key: peerCaKey },
+  ]
+}

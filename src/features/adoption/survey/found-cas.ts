@@ -1,0 +1,32 @@
+import type { NodeName } from '../../../inventory/model.ts'
+import { caKeyOf } from '../../../observe/found/access.ts'
+import { issuerOf, peerIssuerOf } from '../../../observe/found/admission.ts'
+import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { KeyPair } from '../../../pki/ca.ts'
+import { isSameCa, type Certificate } from '../../../pki/certificate.ts'
+import type { Authority } from '../../../pki/state.ts'
+import type { Secret } from '../../../base/secret.ts'
+
+export interface FoundCa extends Pick<Authority, 'kinds'> {
+  certificate: Certificate
+  /** The key, if the user has named it. */
+  given: Secret | undefined
+  /** The host and path of its key. */
+  at: { name: NodeName; key: string } | undefined
+}
+
+/** The CA that has signed the certificates of the members, and then that of their peer certificates if it is another one. */
+export function foundCas(etcds: ReadonlyMap<NodeName, FoundEtcd>, given: readonly KeyPair[] = []): FoundCa[] {
+  const first = (of: (etcd: FoundEtcd) => Certificate | undefined): Certificate | undefined =>
+    [...etcds.values()].flatMap((etcd) => of(etcd) ?? [])[0]
+  const found = (certificate: Certificate): FoundCa => {
+    const holders = [...etcds].flatMap(([name, etcd]) => {
+      const key = caKeyOf(etcd, certificate)?.key
+      return key === undefined ? [] : [{ name, key }]
+    })
+    return { certificate, at: holders[0], given: given.find((ca) => isSameCa(ca.certificate, certificate))?.key }
+  }
+  const [main, peers] = [first((etcd) => issuerOf(etcd)), first(peerIssuerOf)]
+  if (main === undefined) return []
+  return [found(main), ...(peers === undefined ? [] : [{ ...found(peers), kinds: ['peer' as const] }])]
+}

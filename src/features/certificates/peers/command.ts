@@ -1,0 +1,39 @@
+import { exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
+import { peerPortOf } from '../../../desired/peer-port.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
+import { hostsOf } from '../../../observe/new-nodes.ts'
+import { openPeerPort } from '../../../preflight/peer-port.ts'
+import { confirmRestarts } from '../../../session/confirm.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
+import { refuseEarly } from '../../../session/preflight-run.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import { withSession } from '../../../session/session.ts'
+import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
+import { proveCertificates } from '../verify.ts'
+import { checkPeerIsolation, isPeerIsolationDue, preparePeerIsolation } from './isolate.ts'
+import { provePeerIsolation } from './verify.ts'
+
+/** Lets the peer port of a running cluster admit only members. It needs no operation record, because `pki/` has the stage. */
+export function isolatePeers(options: ChangeOptions): Promise<ExitCode> {
+  return withSession({ command: 'tls isolate-peers' }, options, async (whole) => {
+    const all = await observeHosts(whole)
+    const session = withoutNewNodes(whole, all)
+    const { cluster, state } = session
+    const observed = hostsOf(cluster, all)
+    const before = await state.openPki()
+    const isDue = isPeerIsolationDue(cluster, before)
+    const open = isDue ? undefined : openPeerPort(peerPortOf(cluster, before))
+    if (open !== undefined) throw refusedError(open)
+    await refuseEarly(session, observed, { recorded: await state.record.read() })
+    refuse(session, checkPeerIsolation(cluster, before))
+    if (isDue) await confirmRestarts(session, options, 'to admit only members at the peer port', observed)
+    await preparePeerIsolation(session, options)
+    const { admitPeers } = await import('../../../../playbooks/isolate-peers.ts')
+    await runStages(session, admitPeers.stages, options, { may: 'change' })
+    const store = await state.openPki()
+    if (store !== undefined) await proveCertificates(session, options, store)
+    await provePeerIsolation(session)
+    return exitCode.done
+  })
+}

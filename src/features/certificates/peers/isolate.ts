@@ -1,0 +1,76 @@
+import { DeployError, refusedError } from '../../../base/errors.ts'
+import { needsPeerName } from '../../../desired/peer-port.ts'
+import { refusal, type Problem } from '../../../engine/problem.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { reached, type ObservedState } from '../../../observe/state.ts'
+import { reservedPeerName } from '../../../pki/peer-name.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { peerPortProblems } from '../../../preflight/peer-port.ts'
+import { certificatesIn } from '../../../preflight/pki-match.ts'
+import type { ClusterChange } from '../../../session/cluster-change.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import type { Session } from '../../../session/session.ts'
+
+/** Whether `preparePeerIsolation` will make a restart of all members necessary. */
+export function isPeerIsolationDue(cluster: Cluster, store: PkiStore | undefined): boolean {
+  return cluster.tls.mode !== 'off' && needsPeerName(cluster, store)
+}
+
+/** Refuses if the peer certificates cannot be replaced now. Warns if the peer port will still admit others than members. */
+export function checkPeerIsolation(cluster: Cluster, store: PkiStore | undefined): Problem[] {
+  if (!isPeerIsolationDue(cluster, store)) return peerPortProblems(cluster, store)
+  if (store?.canSign('peer') !== false) return []
+  return refusal({
+    message:
+      'members need new peer certificates to keep clients away from the peer port, but the key of the CA is lost',
+    next: 'replace the CA first, without downtime: etcd-deploy rotate-certs --ca',
+  })
+}
+
+/**
+ * Gives all members peer certificates with the reserved name, without a restart. Only then does `pki/` record that members must require
+ * this name, from the next rolling restart on. So an interruption leaves a state from which any command can continue. The session must have
+ * all members, and no other nodes.
+ */
+export async function preparePeerIsolation(
+  session: Session,
+  options: ChangeOptions,
+  change: Omit<ClusterChange, 'may'> = {},
+): Promise<void> {
+  const { cluster } = session
+  const store = await storeOf(session)
+  if (!needsPeerName(cluster, store)) return
+  if (cluster.tls.mode !== 'off') {
+    await store.proveKey()
+    await store.setPeerName('issued')
+    const { namePeers } = await import('../../../../playbooks/isolate-peers.ts')
+    const { observed } = await runStages(session, namePeers.stages, options, { ...change, may: 'change' })
+    refuseUnnamed(cluster, observed)
+  }
+  await (await storeOf(session)).setPeerName('required')
+}
+
+async function storeOf({ state, cluster }: Session): Promise<PkiStore> {
+  const store = await state.openPkiToSign()
+  if (store !== undefined) return store
+  throw refusedError({
+    message: `${cluster.pki.dir} contains no certificates of ${cluster.name}`,
+    next: 'copy the directory pki/ from the controller that created the cluster',
+  })
+}
+
+/** The others would reject such a member after their restart. */
+function refuseUnnamed(cluster: Cluster, observed: ObservedState): void {
+  const lacking = cluster.nodes.filter(({ name }) => {
+    const on = reached(observed, name)
+    const [certificate] = on === undefined || on.found ? [] : certificatesIn(on, layoutOf(cluster).peerCert)
+    return certificate?.name.cn !== reservedPeerName(cluster.name)
+  })
+  if (lacking.length === 0) return
+  throw new DeployError({
+    message: `the peer port still admits clients, because members lack their new peer certificates: ${lacking.map(({ name }) => name).join(', ')}`,
+    next: ['see why with: etcd-deploy status', 'then run the same command again'],
+  })
+}

@@ -1,0 +1,31 @@
+import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
+import type { StoredCa } from './contents.ts'
+import type { LeafKind } from './leaf.ts'
+import type { Authority } from './state.ts'
+
+export const leafKinds: readonly LeafKind[] = ['server', 'peer', 'client']
+
+/** The CA of a generation that signs this kind of certificate. Without a kind: its main CA, which signs the revocation list. */
+export function authorityFor<T extends Authority>(
+  all: readonly T[],
+  generation: number,
+  kind?: LeafKind,
+): T | undefined {
+  const own = all.filter((ca) => ca.generation === generation)
+  return own.find(({ kinds }) => kind !== undefined && kinds?.includes(kind)) ?? own.find(({ kinds }) => !kinds)
+}
+
+/** The kinds of certificates that this CA signs. */
+export function kindsOf(all: readonly StoredCa[], ca: StoredCa): LeafKind[] {
+  return leafKinds.filter((kind) => authorityFor(all, ca.generation, kind) === ca)
+}
+
+/** Whether both are the same CA of the same generation, perhaps with another certificate. */
+export function hasSamePlace(one: Omit<Authority, 'revision'>, other: Omit<Authority, 'revision'>): boolean {
+  return one.generation === other.generation && one.kinds?.join() === other.kinds?.join()
+}
+
+/** A CA that signs only the certificates of peers, so that the peer port admits no client. */
+export async function makePeerCa(request: CaRequest): Promise<KeyPair & Pick<Authority, 'generation' | 'kinds'>> {
+  return { ...(await makeCa({ ...request, title: 'etcd peer CA' })), generation: request.generation, kinds: ['peer'] }
+}
