@@ -13,9 +13,13 @@ export async function cloneWarnings(
     const original = hosts.slice(0, index).find((other) => haveSameKey(host, other))
     return original === undefined ? [] : [{ host, original }]
   })
+  const identities = new Map<Host, ReturnType<typeof identityOf>>()
+  for (const host of new Set(pairs.flatMap((pair) => [pair.host, pair.original])))
+    identities.set(host, identityOf(host, signal))
   const warnings = await Promise.all(
     pairs.map(async ({ host, original }) => {
-      const [own, its] = await Promise.all([identityOf(host, signal), identityOf(original, signal)])
+      const [own, its] = await Promise.all([identities.get(host), identities.get(original)])
+      if (own === undefined || its === undefined) return []
       // A line of known_hosts with a pattern may match hosts that show other keys
       const haveSameFile = own.keys.some((key) => its.keys.includes(key))
       // Other checks report two addresses that lead to one machine

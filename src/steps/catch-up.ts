@@ -7,6 +7,7 @@ import { hasQuorum, memberArguments, voters } from '../observe/members.ts'
 import { reached, type ObservedState } from '../observe/state.ts'
 import { databaseFile, neededBytes, wouldRaiseAlarm } from '../observe/stored-database.ts'
 import { shellFile } from '../base/shell-file.ts'
+import { timeForSize } from '../base/time-for-size.ts'
 import { hostChange, without } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
 
@@ -46,7 +47,7 @@ export function catchUp(cluster: Cluster, node: Node, observed: ObservedState, w
       text: script,
       args: [tool, paths.data, service.user, service.group, String(neededKiB), ...memberArguments(cluster, node)],
     },
-    timeoutMs: 2 * 3_600_000 + 2 * timeouts.startMs,
+    timeoutMs: 2 * 3_600_000 + 2 * timeouts.startMs + 3 * timeForSize(neededBytes(observed) ?? 0),
     stateOf: memberState,
     explain: ({ stderr }) => ({
       host,

@@ -5,7 +5,9 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import type { EtcdStep } from '../../desired/state.ts'
 import { changeEach, stopped } from '../../steps/host-change.ts'
+import { withGrowth } from '../../steps/with-growth.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { timeForSize } from '../../base/time-for-size.ts'
 
 /**
  * Stops each member before a recovery without quorum, and copies its data to `name` in its data directory, if the disk has space. The
@@ -20,11 +22,12 @@ export function backUpData(name: string): EtcdStep {
         const isCopied = on.dataEntries.includes(name)
         if (isHealthy(on) || isCopied || !hasMemberData(own, on) || !hasRoom(own, on)) return undefined
         const { data, wal = '' } = own.paths
+        const bytes = 1024 * (on.recovery?.dataKiB ?? 0)
         return {
           what: `stop the member and copy its data to ${data}/${name}`,
           why: 'the cluster has no quorum, so no snapshot can be taken',
-          script: { text: copyData, args: [cluster.service.name, name, data, wal] },
-          timeoutMs: 1_800_000,
+          script: withGrowth({ text: copyData, args: [cluster.service.name, name, data, wal] }, data, bytes),
+          timeoutMs: 1_800_000 + timeForSize(bytes),
           after: (now) => ({ ...stopped(now), dataEntries: [...now.dataEntries, name] }),
         }
       }),

@@ -2,6 +2,8 @@ import { hostOf } from '../../engine/observe.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { task } from '../../engine/task.ts'
 import { combineErrors, DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { databaseFile } from '../../observe/stored-database.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { shellFile } from '../../base/shell-file.ts'
@@ -26,12 +28,13 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
   })
 }
 
-async function saveOn({ cluster, connections, signal, emit }: Session, name: string): Promise<void> {
+export async function saveOn({ cluster, connections, signal, emit }: Session, name: string): Promise<void> {
   const unit = `${cluster.service.name}-backup.service`
   const what = `save a backup on ${name}`
-  await task(emit, { id: `backup-${name}`, what }, async () => {
-    const options = { what, signal, timeoutMs: 24 * 3_600_000 }
-    const { code, stdout } = await runScript(hostOf(connections, name), { text: start, args: [unit] }, options)
+  await task(emit, { id: `backup-${name}`, what }, async (onProgress) => {
+    const options = { what, signal, timeoutMs: 24 * 3_600_000, onProgress }
+    const args = [unit, neededBackup(cluster).directory, databaseFile(clusterOn(cluster, name))]
+    const { code, stdout } = await runScript(hostOf(connections, name), { text: start, args }, options)
     const lines = stdout.trim()
     if (code === 0) {
       emit({

@@ -18,6 +18,9 @@ import { reached, reachedHosts, withHost, type ObservedState } from '../../obser
 import type { DesiredState, EtcdChange, EtcdStep, EtcdStage } from '../../desired/state.ts'
 import { hostChange } from '../../steps/host-change.ts'
 import { healthyAfterStart } from '../../steps/start.ts'
+import { withGrowth } from '../../steps/with-growth.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { neededBytes } from '../../observe/stored-database.ts'
 import { shellFile } from '../../base/shell-file.ts'
 
 /** A stage of a playbook that names its result. */
@@ -104,7 +107,11 @@ export const startNewMember: EtcdStep = {
       hostChange(node.name, {
         what: 'start the member',
         why: 'it has been added',
-        script: { text: isLearner ? startLearner : startMember, args: memberArguments(cluster, node) },
+        script: withGrowth(
+          { text: isLearner ? startLearner : startMember, args: memberArguments(cluster, node) },
+          `${clusterOn(cluster, node).paths.data}/member/snap`,
+          neededBytes(observed),
+        ),
         timeoutMs: longestMs,
         stateOf: memberState,
         explain: memberFailure(cluster, node, 'start the member', false),

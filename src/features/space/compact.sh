@@ -8,7 +8,7 @@ point_to_member
 compact() {
   # A request times out while the member deletes large values, or during an election.
   for _ in 1 2 3 4 5 6 7 8 9 10; do
-    answer=$("$etcdctl" --command-timeout=1h compaction --physical "$1" 2>&1) && return 0
+    answer=$("$etcdctl" --command-timeout=24h compaction --physical "$1" 2>&1) && return 0
     case $answer in *'required revision has been compacted'*) return 0 ;; esac
     sleep 1
   done

@@ -8,5 +8,5 @@ transferee=$1; shift
 read_unit; restarts_before=$restarts
 point_to_member
 state defragmenting
-"$etcdctl" --command-timeout=1h defrag >&2
+"$etcdctl" --command-timeout=24h defrag >&2
 await_member "$deadline" '' || { report; exit 1; }

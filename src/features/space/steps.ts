@@ -11,9 +11,11 @@ import { hasQuorum, isHealthy, isLeader, memberArguments, transfereeFor, voters 
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { reclaimedMark, wouldRaiseAlarm } from '../../observe/stored-database.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { timeForSize } from '../../base/time-for-size.ts'
 import { catchUp, catchUpName } from '../../steps/catch-up.ts'
 import { memberFailure, memberState } from '../../steps/scripts/startup-failure.ts'
 import { start } from '../../steps/start.ts'
+import { withGrowth } from '../../steps/with-growth.ts'
 import { bytesText } from '../../ui/units.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
 import { healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
@@ -36,7 +38,7 @@ export function compact(revision: bigint, finished: Finished): EtcdStep {
       healthyNodes(cluster, observed)
         .filter(({ name }) => !finished.some((each) => each.host === name && each.what === what))
         .map((node) => ({
-          ...longChange(node),
+          ...longChange(node, observed),
           what,
           why: `up to revision ${revision}`,
           script: {
@@ -83,7 +85,7 @@ export const disarm: EtcdStep = {
     const script = { text: scripts.disarm, args: memberAccess(cluster, node) }
     return [
       {
-        ...longChange(node),
+        ...longChange(node, observed),
         what: 'clear the alarm NOSPACE',
         why: 'the members have room again',
         script,
@@ -107,11 +109,15 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, o
   const transferee = on !== undefined && isLeader(on) ? (transfereeFor(observed, name) ?? '') : ''
   const offline = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
   return {
-    ...longChange(node),
+    ...longChange(node, observed),
     what: defragNames[way],
     why: `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`,
     takesDown: name,
-    script: { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
+    script: withGrowth(
+      { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
+      `${paths.data}/member/snap`,
+      inUseBytes,
+    ),
     stateOf: memberState,
     explain: memberFailure(cluster, node, defragNames[way], hasQuorum(cluster, observed)),
   }
@@ -132,8 +138,12 @@ export function defragsIn(finished: Finished): Defrag[] {
 const defragNames = { stopped: 'stop and defragment the member', serving: 'defragment the serving member' }
 
 /** The sizes after these changes cannot be predicted. */
-function longChange({ name, timeouts }: Node): Pick<EtcdChange, 'host' | 'timeoutMs' | 'predict'> {
-  return { host: name, timeoutMs: 3_600_000 + 2 * timeouts.startMs, predict: (observed) => observed }
+function longChange(
+  { name, timeouts }: Node,
+  observed: ObservedState,
+): Pick<EtcdChange, 'host' | 'timeoutMs' | 'predict'> {
+  const forSizeMs = timeForSize(reached(observed, name)?.etcd?.status?.dbSizeBytes ?? 0)
+  return { host: name, timeoutMs: 3_600_000 + forSizeMs + 2 * timeouts.startMs, predict: (before) => before }
 }
 
 /** Empty if a member that repeats the writes up to now stays well below the quota. */

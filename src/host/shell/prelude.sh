@@ -13,8 +13,9 @@ ed_nl='
 ed_mark() { printf '%s %s\n' "$ed_nonce" "$*"; }
 ed_done() { ed_mark 'done'; printf '%s done\n' "$ed_nonce" >&2; }
 
-# Reports each second by how many of $1 bytes the file or directory $2 has grown, until `end_report` or the end of the calling shell. Call it
-# where stdout is not redirected. For /proc/PID, it reports what that process has read or mapped. Small amounts are not worth the processes.
+# Reports each second by how many of $1 bytes the file or directory $2 has grown. For /proc/PID, it counts what that process has read or
+# mapped. It ends when the size falls again, at `end_report`, or with the calling shell. Call it where stdout is not redirected. Small
+# amounts are not worth the processes.
 report_growth() {
   end_report
   [ "$1" -ge 16777216 ] || return 0
@@ -22,13 +23,21 @@ report_growth() {
   ed_measure "$2"
   (
     exec 2>/dev/null 3<&- 8<&- 9<&-
-    ed_first=$ed_bytes
-    while sleep 1 >/dev/null && ed_measure "$2" && [ -d "/proc/$ed_caller" ]; do ed_mark grown $((ed_bytes - ed_first)) "$1"; done
+    ed_first=$ed_bytes ed_grown=0
+    while [ "$ed_grown" -lt "$1" ] && sleep 1 >/dev/null && ed_measure "$2" && [ -d "/proc/$ed_caller" ]; do
+      # Old files may be removed first.
+      [ "$ed_grown" -gt 0 ] || [ "$ed_bytes" -ge "$ed_first" ] || ed_first=$ed_bytes
+      ed_before=$ed_grown ed_grown=$((ed_bytes - ed_first))
+      [ "$ed_grown" -ge $((ed_before / 2)) ] || ed_grown=$1
+      [ "$ed_grown" = "$ed_before" ] || ed_mark grown "$ed_grown" "$1"
+    done
   ) &
   ed_reporter=$!
 }
 # Shells report every other signal on stderr.
 end_report() { [ -z "${ed_reporter:-}" ] || kill -s PIPE "$ed_reporter" 2>/dev/null || :; ed_reporter=; }
+# Starts the deadline of the command again.
+report_life() { ed_mark alive; }
 ed_measure() {
   case $1 in
   /proc/*) ed_bytes=$(($(sed -n 's/^rchar://p; s/^RssFile:\(.*\)kB/+\1*1024/p' "$1/io" "$1/status" 2>/dev/null || :) + 0)) ;;

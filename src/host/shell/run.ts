@@ -29,7 +29,6 @@ export async function runBlocks(shell: Shell, blocks: readonly Script[], options
 
   let hasPipe = true
   let code: number | undefined
-  let grown = 0
   try {
     const listener: Listener = {
       data: (bytes, talking) => {
@@ -42,11 +41,11 @@ export async function runBlocks(shell: Shell, blocks: readonly Script[], options
         else if (word === 'end') output.end(index, Number(second))
         else if (word === 'fenced') talking.fail(lockLost(attempt))
         else if (word === 'no-pipe') hasPipe = false
+        else if (word === 'alive') talking.progress()
         else if (word === 'grown') {
           const [done, whole] = [Number(first), Number(second)]
           if (!Number.isSafeInteger(done) || !Number.isSafeInteger(whole)) return
-          if (done > grown) talking.progress()
-          grown = done
+          talking.progress()
           options.onProgress?.(Math.max(0, Math.min(done, whole)), whole)
         }
       },

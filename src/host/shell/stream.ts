@@ -105,7 +105,11 @@ async function afterEnd(
   const ending = await process.ended
   // The last output may still be on the network, or wait for a slow receiver
   const isOver = Promise.all([stdout.ended, stderr.ended]).then(() => true)
-  while (stdout.busy() || stderr.busy()) if (await Promise.race([isOver, sleep(quietMs, false)])) break
+  // A timer that is left would delay the end of the program.
+  const patience = new AbortController()
+  const quiet = (): Promise<boolean> => sleep(quietMs, false, { signal: patience.signal }).catch(() => false)
+  while (stdout.busy() || stderr.busy()) if (await Promise.race([isOver, quiet()])) break
+  patience.abort()
   if (ending.kind === 'lost') throw connectionLost(attempt, ending.error, stderr.before())
   const exitCode = stdout.lastMark()
   if (exitCode !== undefined) return { kind: 'exit', code: Number(exitCode) }

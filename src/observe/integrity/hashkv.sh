@@ -1,10 +1,11 @@
-# Arguments: those of use-member.sh, then the revision. This may take long, because etcd reads all of its data.
+# Arguments: those of use-member.sh, the revision, and the seconds for each call, in which etcd reads all of its data.
 
 . ../use-member.sh
 
+patience=$2
 point_to_member
 revision_in() { printf '%s\n' "$1" | sed -n 's/.*"revision":\([0-9]*\).*/\1/p'; }
-hash_at() { timeout -k 1 60 "$etcdctl" --command-timeout=60s endpoint hashkv --rev="$1" -w json 2>&1 || :; }
+hash_at() { timeout -k 1 "$patience" "$etcdctl" --command-timeout="${patience}s" endpoint hashkv --rev="$1" -w json 2>&1 || :; }
 # After a linearizable read, the member has applied every write that any member had before.
 own=$(revision_in "$(etcdctl_soon get etcd-deploy/any --keys-only -w json 2>/dev/null || :)")
 [ -z "$own" ] || echo 'caught up'

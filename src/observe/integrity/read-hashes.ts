@@ -5,6 +5,7 @@ import { DeployError } from '../../base/errors.ts'
 import { parseHashKv } from '../../etcd/etcdctl-output.ts'
 import type { Node } from '../../inventory/model.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { timeForSize } from '../../base/time-for-size.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { observeHosts, type ObserveContext } from '../hosts.ts'
 import { isLeader, voters } from '../members.ts'
@@ -25,34 +26,43 @@ async function readOnce(context: ObserveContext, observed: ObservedState): Promi
   const revision = revisions[Math.floor((revisions.length - 1) / 2)] ?? 0n
   const answers = new Map<string, MemberHash>()
   // One at a time, because a member applies no writes while it hashes (etcd-io/etcd#8910).
-  for (const { node } of asked) answers.set(node.name, await hashOf(context, node, revision, revisions.at(-1) ?? 0n))
+  for (const each of asked) answers.set(each.node.name, await hashOf(context, each, revision, revisions.at(-1) ?? 0n))
   const members = voters(context.cluster, observed)
     .map(({ name }) => answers.get(name) ?? { name, why: 'it does not answer, or has no leader' })
     .toSorted((a, b) => a.name.localeCompare(b.name))
   return { revision, members }
 }
 
+interface Asked {
+  node: Node
+  revision: bigint
+  sizeBytes: number
+}
+
 /** The voters that take part in the cluster, the leader last. */
-function inTurn({ cluster }: ObserveContext, observed: ObservedState): { node: Node; revision: bigint }[] {
+function inTurn({ cluster }: ObserveContext, observed: ObservedState): Asked[] {
   return cluster.nodes
     .flatMap((node) => {
       const on = reached(observed, node.name)
       const status = on?.etcd?.status
       if (on === undefined || status?.leader === undefined || status.isLearner) return []
-      return [{ node, revision: status.revision, turn: Number(isLeader(on)) }]
+      return [{ node, revision: status.revision, sizeBytes: status.dbSizeBytes, turn: Number(isLeader(on)) }]
     })
     .toSorted((a, b) => a.turn - b.turn)
 }
 
 async function hashOf(
   { cluster, connections, emit, signal }: ObserveContext,
-  node: Node,
+  { node, sizeBytes }: Asked,
   revision: bigint,
   highest: bigint,
 ): Promise<MemberHash> {
   const { name } = node
   const what = `compute the hash of the data of ${name}`
-  const script = { text: hashKv, args: [...memberAccess(cluster, node), String(revision)] }
+  const patienceS = 60 + Math.floor(timeForSize(sizeBytes) / 1000)
+  // The script asks at most twice.
+  const timeoutMs = (2 * patienceS + 20) * 1000
+  const script = { text: hashKv, args: [...memberAccess(cluster, node), String(revision), String(patienceS)] }
   try {
     const { stdout } = await task(emit, { id: `hash ${name}`, what }, () =>
       runScript(hostOf(connections, name), script, { what, signal, timeoutMs }),
@@ -69,6 +79,3 @@ async function hashOf(
 }
 
 const hashKv = shellFile(import.meta.url, './hashkv.sh')
-
-/** hashkv.sh asks at most twice, for a minute each. */
-const timeoutMs = 140_000

@@ -34,7 +34,6 @@ if [ "$expire" ]; then
   report_growth "$expected" "$folder/data"
 fi
 timeout -k 5 "$deadline" "$etcdctl" snapshot save "$folder/db" >"$folder/log" 2>&1 || { tail -n 20 "$folder/log" >&2; exit 4; }
-end_report
 size=$(stat -c %s "$folder/db")
 # shellcheck disable=SC3013 # dash and bash have it
 [ "$folder/db" -ef "$folder/data" ] || mv -f -- "$folder/db" "$folder/data"

@@ -20,8 +20,8 @@ ExecStart=/bin/sh -c 'mkdir -p ${added%/*}; { echo ETCD_QUOTA_BACKEND_BYTES=-1; 
 ExecStart=/bin/sh -c '{ echo "[Service]"; echo EnvironmentFile=$added.env; } >$added.conf'
 ExecStart=$systemctl daemon-reload
 ExecStart=-$systemctl reset-failed $unit
-ExecStart=$(command -v timeout) $((2 * deadline)) $systemctl start $unit
-ExecStart=-$etcdctl --command-timeout=1h compaction --physical 1
+ExecStart=$(command -v timeout) $((2 * deadline + (needed - 131072) / 2000)) $systemctl start $unit
+ExecStart=-$etcdctl --command-timeout=24h compaction --physical 1
 ExecStopPost=-$systemctl stop $unit
 ExecStopPost=/bin/sh -c 'rm -f $added.env $added.conf /run/systemd/system/$defrag; rmdir --ignore-fail-on-non-empty ${added%/*}'
 ExecStopPost=$systemctl daemon-reload
