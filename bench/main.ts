@@ -4,6 +4,9 @@ import { join } from 'node:path'
 import { programNow } from '../test/gate/where-run.ts'
 import { labUp } from '../test/lab/lab.ts'
 import { printError } from '../test/lab/print-error.ts'
+import { largeText } from './large/report.ts'
+import { largeWorks } from './large/rows.ts'
+import { measureLarge, type LargeCase } from './large/run.ts'
 import { measureMany } from './many.ts'
 import { measure } from './measure.ts'
 import { median } from './median.ts'
@@ -26,7 +29,8 @@ async function bench(options: Options): Promise<void> {
   const say = (line: string): void => void process.stderr.write(`${line}\n`)
   const folder = await mkdtemp(join(tmpdir(), 'etcd-bench-'))
   try {
-    const isPython = options.peers.some((peer) => !peer.startsWith('shell'))
+    const isSmall = options.only.some((part) => !largeWorks.some((work) => work === part))
+    const isPython = isSmall && options.peers.some((peer) => !peer.startsWith('shell'))
     const { bin, versions } = isPython ? await installPeers() : { bin: '', versions: {} }
     await labUp({ hosts: options.only.includes('five') ? 5 : 3, say })
     const release = await unpackRelease(folder)
@@ -46,9 +50,15 @@ async function bench(options: Options): Promise<void> {
       ...(only.includes('many') && { many: await measureMany(run) }),
       ...(only.includes('version') && { versionSeconds: await versionSeconds(run) }),
     }
-    process.stdout.write(`${reportText(report)}\n`)
-    // All published figures come from one whole run.
-    if (process.argv.length === 2) await publish(report)
+    if (isSmall) process.stdout.write(`${reportText(report)}\n`)
+    // The published figures of small clusters come from one whole run.
+    if (process.argv.length === 2) await publish({ report })
+    for (const each of largeCasesOf(options)) {
+      const about = { date: new Date().toISOString(), program: await programNow() }
+      const large = (await measureLarge(each, run)).map((row) => ({ ...row, ...about }))
+      if (large.length > 0) process.stdout.write(`\n${largeText(large)}\n`)
+      if (options.publishes) await publish({ large })
+    }
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
@@ -67,6 +77,15 @@ function situationsOf({ only, rttMs, peers }: Options): Situation[] {
     thin: { hosts: 3, rttMs: 20, uplinkMbit: 20, works: ['fresh'], tools },
   }
   return [...(wanted.length === 0 ? [] : plain), ...only.flatMap((part) => others[part] ?? [])]
+}
+
+/** The time through the VPN is that of its link, which does not vary. */
+function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] {
+  const wanted = largeWorks.filter((work) => only.includes(work))
+  if (wanted.length === 0) return []
+  return links.flatMap((link) =>
+    megabytes.map((size) => ({ megabytes: size, link, works: wanted, rounds: link === 'vpn' ? 1 : rounds })),
+  )
 }
 
 async function versionSeconds({ folder, rounds }: Bench): Promise<number> {

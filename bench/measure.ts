@@ -18,8 +18,12 @@ export interface Command {
 const program = join(import.meta.dirname, 'measure.py')
 
 /** Rejects if the command fails, because its time would mean nothing. */
-export async function measure({ args, env }: Command, folder: string): Promise<{ cost: Cost; stdout: string }> {
+export async function measure(
+  { args, env }: Command,
+  folder: string,
+  timeoutMs = 600_000,
+): Promise<{ cost: Cost; stdout: string }> {
   const file = join(folder, 'cost.json')
-  const stdout = await mustRun('python3', [program, file, ...args], { timeoutMs: 600_000, ...(env && { env }) })
+  const stdout = await mustRun('python3', [program, file, ...args], { timeoutMs, ...(env && { env }) })
   return { cost: JSON.parse(await readFile(file, 'utf8')) as Cost, stdout }
 }

@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util'
 import { LabError } from '../test/lab/process.ts'
+import { largeWorks, linkNames, type LinkName } from './large/rows.ts'
 
 /** Everything that can be measured. The first five are work on one cluster, and the others need other hosts or links. */
 export const parts = [
@@ -14,6 +15,7 @@ export const parts = [
   'steps',
   'many',
   'version',
+  ...largeWorks,
 ] as const
 export type Part = (typeof parts)[number]
 
@@ -25,10 +27,15 @@ export interface Options {
   only: Part[]
   rttMs: number[]
   peers: Peer[]
+  megabytes: number[]
+  links: LinkName[]
+  publishes: boolean
 }
 
 export const usage = `npm run bench -- [--rounds 5] [--only ${parts.join()}] [--rtt 0,100] [--peers ${peers.join()}]
-Without options all but thin and mitogen run, and the results are also written to docs/speed.md and bench/result.json.`
+  [--mb 100,1000] [--links ${linkNames.join()}] [--publish]
+Without options all but thin and mitogen run, and the results are also written to docs/speed.md and bench/result.json.
+--mb and --links are for ${largeWorks.join()}. With --publish, the rows of these replace their earlier results there.`
 
 export function benchOptions(args: string[]): Options {
   const { values } = parseArgs({
@@ -38,6 +45,9 @@ export function benchOptions(args: string[]): Options {
       only: { type: 'string', default: parts.filter((part) => part !== 'thin').join() },
       rtt: { type: 'string', default: '0,100' },
       peers: { type: 'string', default: peers.filter((peer) => peer !== 'mitogen').join() },
+      mb: { type: 'string', default: '100,1000' },
+      links: { type: 'string', default: linkNames.join() },
+      publish: { type: 'boolean', default: args.length === 0 },
     },
   })
   return {
@@ -45,6 +55,9 @@ export function benchOptions(args: string[]): Options {
     only: among('only', values.only, parts),
     rttMs: values.rtt.split(',').map((each) => wholeNumber('rtt', each, 0)),
     peers: among('peers', values.peers, peers),
+    megabytes: values.mb.split(',').map((each) => wholeNumber('mb', each, 2)),
+    links: among('links', values.links, linkNames),
+    publishes: values.publish,
   }
 }
 

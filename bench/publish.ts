@@ -1,22 +1,31 @@
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { mustRun } from '../test/lab/process.ts'
+import { largeText } from './large/report.ts'
+import { mergeRows, type LargeRow } from './large/rows.ts'
 import { reportText, type Report } from './report.ts'
 import { verdicts } from './targets.ts'
 
 const root = resolve(import.meta.dirname, '..')
 
-/** Writes the results to docs/speed.md and to a JSON file. Both must be committed. */
-export async function publish(report: Report): Promise<void> {
-  const [page, figures] = [join(root, 'docs/speed.md'), join(root, 'bench/result.json')]
-  const parts = ['# Speed', method, reportText(report), ...reasonsOf(report)]
-  await writeFile(page, `${parts.join('\n\n')}\n`)
-  await writeFile(figures, `${JSON.stringify(report, undefined, 2)}\n`)
-  await mustRun('oxfmt', [page, figures])
+/** Adds these results to the earlier ones, and writes docs/speed.md and the JSON files. All must be committed. */
+export async function publish(measured: { report?: Report; large?: readonly LargeRow[] }): Promise<void> {
+  const [page, small, rows] = [
+    join(root, 'docs/speed.md'),
+    join(root, 'bench/result.json'),
+    join(root, 'bench/large/result.json'),
+  ]
+  const report = measured.report ?? (JSON.parse(await readFile(small, 'utf8')) as Report)
+  const large = mergeRows(JSON.parse(await readFile(rows, 'utf8')) as LargeRow[], measured.large ?? [])
+  const [before, after] = (await readFile(join(root, 'bench/large/page.txt'), 'utf8')).split('TABLES\n')
+  const smallParts = [method, reportText(report), ...reasonsOf(report)].join('\n\n').replaceAll(/^## /gm, '### ')
+  await writeFile(page, `${before}${largeText(large)}\n${after}\n## Small clusters\n\n${smallParts}\n`)
+  await writeFile(small, `${JSON.stringify(report, undefined, 2)}\n`)
+  await writeFile(rows, `${JSON.stringify(large, undefined, 2)}\n`)
+  await mustRun('oxfmt', [page, small, rows])
 }
 
-const method = `Written by \`npm run bench\`, which also writes the results to [\`bench/result.json\`](../bench/result.json). All tools install the same etcd on the
-same hosts, which are reset before each tool. The other tools are used as their experts would use them
+const method = `All tools install the same etcd on the same hosts, which are reset before each tool. The other tools are used as their experts would use them
 ([\`bench/peers\`](../bench/peers)): \`shell\` is a script for one fixed set of hosts, which does everything in parallel and checks nothing
 (\`shell packed\` sends etcd compressed);
 \`ansible\` uses forks, pipelining and no facts.

@@ -11,10 +11,10 @@ export interface Relay {
   close(): void
 }
 
-/** Simulates a longer distance to a host. It delays each byte by half a round trip, and limits the rate if there is an uplink. */
+/** Simulates a longer distance to a host. It delays each byte by half a round trip, and limits the rate of an uplink and a downlink. */
 export async function startRelay(
   to: { address: string; port: number },
-  { rttMs, uplink }: { rttMs: number; uplink?: Uplink },
+  { rttMs, uplink, downlink }: { rttMs: number; uplink?: Uplink; downlink?: Uplink },
 ): Promise<Relay> {
   const passed = { sent: 0, received: 0 }
   const sockets = new Set<Socket>()
@@ -33,7 +33,8 @@ export async function startRelay(
     })
     pass(host, client, (bytes) => {
       passed.received += bytes
-      return Math.max(openMs, performance.now()) + rttMs / 2
+      const nowMs = Math.max(openMs, performance.now())
+      return (downlink?.(bytes, nowMs) ?? nowMs) + rttMs / 2
     })
   })
   server.listen(0, '127.0.0.1')

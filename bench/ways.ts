@@ -26,13 +26,18 @@ export interface Host {
 export interface Link {
   rttMs: number
   uplinkMbit?: number
+  /** Only with a round-trip time. */
+  downlinkMbit?: number
 }
 
 /** Connects directly if the hosts are near, otherwise through relays. */
 export async function openWays(names: readonly NodeName[], link: Link, folder: string): Promise<Ways> {
   const isDirect = link.rttMs === 0
   const restore = isDirect && link.uplinkMbit !== undefined ? await shape(link.uplinkMbit) : undefined
-  const shared = link.uplinkMbit === undefined ? {} : { uplink: uplink(link.uplinkMbit) }
+  const shared = {
+    ...(link.uplinkMbit !== undefined && { uplink: uplink(link.uplinkMbit) }),
+    ...(link.downlinkMbit !== undefined && { downlink: uplink(link.downlinkMbit) }),
+  }
   const known = await readFile(stateFiles.knownHosts, 'utf8')
   const relays: Relay[] = []
   const hosts: Host[] = []

@@ -7,10 +7,19 @@ test('without options everything but the slowest parts is measured', () => {
     only: parts.filter((part) => part !== 'thin'),
     rttMs: [0, 100],
     peers: ['shell', 'shell packed', 'ansible', 'pyinfra'],
+    megabytes: [100, 1000],
+    links: ['local', 'vpn'],
+    publishes: true,
   })
-  expect(benchOptions(['--rounds', '3', '--only', 'noop,fresh', '--rtt', '0,100', '--peers', 'shell,ansible'])).toEqual(
-    { rounds: 3, only: ['fresh', 'noop'], rttMs: [0, 100], peers: ['shell', 'ansible'] },
-  )
+  expect(
+    benchOptions(['--rounds', '3', '--only', 'noop,fresh', '--rtt', '0,100', '--peers', 'shell,ansible']),
+  ).toMatchObject({
+    publishes: false,
+    rounds: 3,
+    only: ['fresh', 'noop'],
+    rttMs: [0, 100],
+    peers: ['shell', 'ansible'],
+  })
 })
 
 test.each([

@@ -1,0 +1,86 @@
+import { spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { createServer, type AddressInfo } from 'node:net'
+import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { grpcConnection, type Connection } from '../../test/instruments/grpc.ts'
+import { encode } from '../../test/instruments/protobuf.ts'
+import { cache } from '../../test/lab/folders.ts'
+import { mustRun } from '../../test/lab/process.ts'
+import type { Release } from '../release.ts'
+
+/** Returns a snapshot of about this size. A local etcd writes it once, and it stays in the lab's cache. */
+export async function snapshotOfSize(megabytes: number, release: Pick<Release, 'version' | 'folder'>): Promise<string> {
+  const file = join(cache, 'bench', `${release.version}-${megabytes}.db`)
+  if (existsSync(file)) return file
+  await mkdir(dirname(file), { recursive: true })
+  const data = await mkdtemp(`${file}.`)
+  const [url = '', peerUrl] = (await freePorts()).map((port) => `http://127.0.0.1:${port}`)
+  const flags = [
+    `--data-dir=${data}`,
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    `--listen-peer-urls=${peerUrl}`,
+    '--quota-backend-bytes=-1',
+    '--snapshot-count=100',
+    '--snapshot-catchup-entries=10',
+    '--unsafe-no-fsync',
+  ]
+  const etcd = spawn(join(release.folder, 'etcd'), flags, { stdio: 'ignore' })
+  const ended = once(etcd, 'close')
+  const connection = grpcConnection(url)
+  try {
+    await fill(connection, Math.round((megabytes * 1e6) / storedBytes / batch))
+    await mustRun(join(release.folder, 'etcdctl'), [`--endpoints=${url}`, 'snapshot', 'save', file])
+    return file
+  } finally {
+    connection.close()
+    etcd.kill('SIGKILL')
+    await ended
+    await rm(data, { recursive: true, force: true })
+  }
+}
+
+const valueBytes = 8192
+/** What a value takes in the database, with its share of the pages. */
+const storedBytes = 10_300
+const batch = 100
+
+async function fill({ call }: Connection, batches: number): Promise<void> {
+  for (let tries = 0; ; tries++)
+    try {
+      await call('/etcdserverpb.KV/Txn', encode(), 1000)
+      break
+    } catch (error) {
+      if (tries === 100) throw error
+      await sleep(200)
+    }
+  for (let at = 0; at < batches * batch; at += batch) {
+    const puts = Array.from({ length: batch }, (_, more): [number, Buffer] => {
+      const key = `/registry/pods/space-${(at + more) % 50}/pod-${at + more}`
+      return [2, encode([2, encode([1, Buffer.from(key)], [2, valueOf(key)])])]
+    })
+    await call('/etcdserverpb.KV/Txn', encode(...puts), 60_000)
+  }
+}
+
+/** A quarter is random, and the rest repeats, as the names of fields do. */
+function valueOf(key: string): Buffer {
+  const value = Buffer.alloc(valueBytes, '{"f:metadata":{"f:labels":{"f:app.kubernetes.io/name":{}}},"f:spec":{}}')
+  createHash('shake128', { outputLength: valueBytes / 4 })
+    .update(key)
+    .digest()
+    .copy(value)
+  return value
+}
+
+async function freePorts(): Promise<number[]> {
+  const servers = [createServer(), createServer()]
+  await Promise.all(servers.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')))
+  const ports = servers.map((server) => (server.address() as AddressInfo).port)
+  await Promise.all(servers.map((server) => once(server.close(), 'close')))
+  return ports
+}

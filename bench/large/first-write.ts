@@ -1,0 +1,52 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { bundleOf } from '../../src/pki/certificate.ts'
+import { openPki } from '../../src/pki/open.ts'
+import { etcdApi } from '../../test/instruments/etcd-api.ts'
+import type { Tls } from '../../test/instruments/grpc.ts'
+import type { Site } from '../site.ts'
+
+/** Tries to write through each host ten times a second. Returns the seconds until the first success, or undefined after `signal`. */
+export async function firstWrite(site: Site, signal: AbortSignal): Promise<number | undefined> {
+  const begunMs = performance.now()
+  let [seconds, tls]: [number | undefined, Tls | undefined] = [undefined, undefined]
+  const pending = new Set<string>()
+  const write = async (address: string, certificates: Tls): Promise<void> => {
+    const api = etcdApi(`https://${address}:2379`, certificates)
+    pending.add(address)
+    try {
+      await api.put('bench/first-write', 'yes', 1000)
+      seconds ??= (performance.now() - begunMs) / 1000
+    } catch {
+      // The cluster does not serve yet.
+    } finally {
+      pending.delete(address)
+      api.close()
+    }
+  }
+  for (let lastTries = 30; lastTries > 0; lastTries -= Number(signal.aborted)) {
+    // The tool creates the certificates during its run.
+    tls ??= await certificatesOf(site).catch(() => undefined)
+    for (const { address } of site.ways.hosts) if (tls !== undefined && !pending.has(address)) void write(address, tls)
+    await sleep(100)
+    if (seconds !== undefined) break
+  }
+  return seconds
+}
+
+async function certificatesOf({ folder }: Site): Promise<Tls | undefined> {
+  const pki = join(folder, 'pki')
+  const byHand = (name: string): string => readFileSync(join(pki, 'node1/etcd/tls', name), 'utf8')
+  try {
+    // pki.sh writes this file last.
+    readFileSync(join(pki, 'node1.tar'))
+    return { ca: byHand('ca.crt'), cert: byHand('admin.crt'), key: byHand('admin.key') }
+  } catch {
+    const store = await openPki(pki, 'bench')
+    const admin = store?.leaf('admin', 'client')
+    return (
+      store && admin && { ca: bundleOf(store.trust().client), cert: admin.certificate.pem, key: admin.key.reveal() }
+    )
+  }
+}
