@@ -19,6 +19,8 @@ export { awaitStorageVersion, cancelDowngrade, downgradeStage, enableDowngrade }
 export { snapshotOften, snapshotStage, writeEntries } from '../features/upgrade/force-raft-snapshot.ts'
 export { stageBinaries } from '../features/upgrade/stage-binaries.ts'
 export { upgradeMembers, upgradeStopped } from '../features/upgrade/steps.ts'
+export { resetRootPassword } from '../steps/reset-root-password.ts'
+export { rootLogin } from '../steps/root-login.ts'
 export { restartAll } from '../steps/rolling-restart.ts'
 export { startBeforeRestart } from '../steps/start.ts'
 export { removeBackupTimer } from '../features/backups/job/steps.ts'

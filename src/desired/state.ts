@@ -4,6 +4,8 @@ import type { DesiredFile } from './file.ts'
 import type { ObservedState, ReachedHost } from '../observe/state.ts'
 import type { SnapshotStatus } from '../etcd/snapshot/snapshot-status.ts'
 import type { Formation } from './formation.ts'
+import type { Secret } from '../base/secret.ts'
+import type { ThrowawayRoot } from '../pki/throwaway-root.ts'
 
 /** The desired state of all hosts, computed from the inventory, `pki/` and the formation of the cluster. */
 export interface DesiredState {
@@ -25,6 +27,10 @@ export interface DesiredState {
   keepsBinaries?: boolean
   /** The same for the secrets among the files of features, of which the hosts may have the last copy. */
   keepsSecrets?: boolean
+  /** The file with the password of root, if a host may need it and it is at hand. */
+  rootPassword?: Secret<Uint8Array> | undefined
+  /** Set if restored data has another password of root, which this certificate replaces. */
+  throwawayRoot?: ThrowawayRoot
   members: ReadonlyMap<NodeName, DesiredMember>
   /** Hosts selected by `--on`. The engine drops changes of all others, so a step that chooses one host must choose one of these. */
   on?: ReadonlySet<NodeName> | undefined

@@ -4,7 +4,7 @@
 
 ask() {
   name=$1; shift
-  { timeout -s KILL 3 "$etcdctl" --dial-timeout=1s --command-timeout=2s "$@" 2>&1 || :; } | sed "s/^/$name /"
+  { timeout -s KILL $((3 + login_seconds)) "$etcdctl" --dial-timeout=1s --command-timeout=2s "$@" 2>&1 || :; } | sed "s/^/$name /"
 }
 point_to_member
 ask alarms alarm list -w json &

@@ -3,6 +3,7 @@ import type { FoundMember } from '../etcd/found-member.ts'
 import type { LogIds } from '../etcd/log-ids.ts'
 import type { Architecture, NodeName } from '../inventory/model.ts'
 import type { OperationRecord } from '../engine/operation.ts'
+import type { ObservedLogin } from './parse/login.ts'
 
 /** The observed state: one record for each host, and the cluster as the reachable members report it. */
 export interface ObservedState {
@@ -193,6 +194,9 @@ export interface ObservedFormedMarker {
 export interface ObservedEtcd {
   /** A linearizable read through this member succeeded: it has quorum and has applied everything that the leader had committed. */
   healthy: boolean
+  /** The quorum has confirmed that read, but the probe could not log in to get its result. */
+  wantsUser?: boolean
+  login?: ObservedLogin
   /** `LOCAL REMOTE 01`, the format of /proc/net/tcp, for established connections to the peers' ports. Absent if not read. */
   peerConnections?: readonly string[]
   /** Only a read without quorum succeeded, as on a learner or on a member without leader. */

@@ -1,7 +1,9 @@
 # Points etcdctl to the member of its own host. The URL comes from the running process, because the inventory may have a new one already,
 # and a wrong URL would make the member look down. Removes `memberAccess` (etcdctl-shell.ts) from the arguments. etcdctl gets its settings
-# as variables. Those of the SSH session are removed first, because etcdctl rejects duplicates.
+# as variables. Those of the SSH session are removed first, because etcdctl rejects duplicates. If the host keeps the password of root, or
+# was lent it (lending-hosts.ts), `etcdctl` becomes the program that logs in with it, and LOGIN_ETCDCTL names the real one.
 
+as_root=${ed_loan:-/etc/$1-login}/etcdctl-as-root login_seconds=0
 unit=$1.service etcdctl=$2 admin_ca=$3 admin_cert=$4 admin_key=$5 wanted_url=${6%%
 *} found=${6#"${6%%
 *}"}; shift 6
@@ -80,5 +82,24 @@ point_to() {
     [ "$admin_cert" ] || unset ETCDCTL_CERT ETCDCTL_KEY ;;
   *) unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY ;;
   esac
+  [ "$etcdctl" != "$as_root" ] && [ -x "$as_root" ] || return 0
+  export LOGIN_ETCDCTL="$etcdctl"
+  etcdctl=$as_root login_seconds=4
 }
-etcdctl_soon() { timeout -k 1 5 "$etcdctl" --dial-timeout=1s --command-timeout=2s "$@"; }
+etcdctl_soon() { timeout -k 1 $((5 + login_seconds)) "$etcdctl" --dial-timeout=1s --command-timeout=2s "$@"; }
+wants_user() { case $1 in *'user name is empty'* | *'etcdserver: permission denied'* | *'auth: permission denied'*) ;; *) false ;; esac; }
+# etcd checks the user only after the quorum has confirmed the read, so a member shows its health also without a login. But if the host
+# has no password, a member that asks for one has locked us out.
+can_read() {
+  reply=$(export LOGIN=never; etcdctl_soon get etcd-deploy/any --keys-only "$@" 2>&1) || { [ "$etcdctl" = "$as_root" ] && wants_user "$reply"; }
+}
+# Only for scripts that change nothing: the controller repeats them once it has lent a password.
+report_login() { # the output of a call with LOGIN=report
+  reply=${1##*"
+"}
+  case $reply in
+  'logged in with '*) reply=${reply#logged in with }; echo "#@ login accepted ${reply%% *}" ;;
+  *'authentication failed'*) echo '#@ login wrong' ;;
+  *) ! wants_user "$reply" || echo '#@ login missing' ;;
+  esac
+}

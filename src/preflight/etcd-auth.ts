@@ -1,33 +1,80 @@
+import { exitCode, type ErrorFacts } from '../base/errors.ts'
 import { errorOn, type Problem } from '../engine/problem.ts'
-import type { Cluster } from '../inventory/model.ts'
-import { reachedHosts, type ObservedState } from '../observe/state.ts'
+import { logsInByCertificate } from '../etcd/login/layout.ts'
+import type { Cluster, SecretSource } from '../inventory/model.ts'
+import { lacksLogin } from '../observe/login.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '../observe/state.ts'
 
 /**
- * With etcd's auth on, every request needs a user. etcd-deploy is the user root, by the CN of its client certificate, which only mutual TLS
- * has. In other modes it cannot check that a restarted member is healthy, so it must not restart any. Such a member answers and has no
- * alarm, but rejects all reads (since 3.5.30 and 3.6.11, also requests for its status).
+ * With etcd's auth on, every request needs a user. etcd-deploy is the user root, by the CN of its client certificate or by
+ * `auth.root.password`. One host reports the problem, but it applies to the whole cluster.
  */
 export function authProblems(cluster: Cluster, observed: ObservedState): Problem[] {
-  const { mode, clientCertAuth = true } = cluster.tls
-  if (mode === 'mutual' && clientCertAuth) return []
-  const refusing = reachedHosts(observed).find(([, { etcd }]) => {
-    return etcd?.refusesReads === true && (etcd.status?.errors ?? []).length === 0
-  })
-  if (refusing === undefined) return []
-  const [host, { etcd }] = refusing
-  return [
-    errorOn(host, {
-      code: 'auth-without-certificate',
-      message:
-        mode === 'mutual'
-          ? "etcd's auth is on, but etcd ignores the user root in the certificate of etcd-deploy (tls.clientCertAuth is false)"
-          : `etcd's auth is on, but etcd-deploy has no client certificate for the user root (tls.mode is ${mode})`,
-      tried: 'read a key through the member, with and without quorum',
-      answered: etcd?.trouble ?? '',
-      next: [
-        `etcd-deploy needs tls: { ${mode === 'mutual' ? 'clientCertAuth: true' : "mode: 'mutual'"} } to work while auth is on`,
-        'or disable auth during the change: etcdctl --user root auth disable',
-      ],
-    }),
-  ]
+  const found = reachedHosts(observed).find(([, on]) => lacksLogin(on) || needsUndeclared(cluster, on))
+  if (found === undefined) return []
+  const [host, on] = found
+  const answered = on.etcd?.trouble.split('\n').at(-1) ?? ''
+  const refused = on.found === undefined ? {} : { exitCode: exitCode.refused }
+  return [errorOn(host, { tried: 'read a key through the member', answered, ...refused, ...factsOf(cluster, on) })]
+}
+
+/** Throws the problem, for commands that only read. */
+export function refuseWithoutLogin(cluster: Cluster, observed: ObservedState): void {
+  if (!reachedHosts(observed).some(([, on]) => lacksLogin(on))) return
+  for (const { error } of authProblems(cluster, observed)) throw error
+}
+
+/**
+ * The inventory has no login, although the member needs one. The host may still keep a password, but its timers would lose it. Without
+ * quorum, such a member answers and has no alarm, but rejects all reads (since 3.5.30 and 3.6.11, also requests for its status).
+ */
+function needsUndeclared(cluster: Cluster, { etcd }: ReachedHost): boolean {
+  if (logsInByCertificate(cluster) || cluster.auth?.root !== undefined || etcd === undefined) return false
+  return etcd.login !== undefined || (etcd.refusesReads === true && (etcd.status?.errors ?? []).length === 0)
+}
+
+function factsOf(cluster: Cluster, { etcd, found }: ReachedHost): ErrorFacts {
+  const source = cluster.auth?.root?.password
+  if (source === undefined) return undeclared(cluster, found !== undefined)
+  if (etcd?.login?.kind === 'wrong')
+    return {
+      code: 'root-password-wrong',
+      message: 'etcd rejects the password of its user root',
+      next: `${provide(source, 'the password that etcd has now')}, then run the same command again`,
+    }
+  return {
+    code: 'root-password-missing',
+    message: "etcd's auth is on, but the password of its user root is neither at hand nor on the hosts",
+    next: `${provide(source, 'it')}, then run the same command again`,
+  }
+}
+
+function undeclared(cluster: Cluster, isFound: boolean): ErrorFacts {
+  const { mode } = cluster.tls
+  const code = 'auth-without-certificate'
+  const add = "add the password of root to the inventory: auth: { root: { password: { env: 'ETCD_ROOT_PASSWORD' } } }"
+  const disable = 'or disable auth during the change: etcdctl --user root auth disable'
+  if (isFound && logsInByCertificate(cluster))
+    return {
+      code,
+      message: "etcd's auth is on, and the host has no certificate with the common name root",
+      next: ['if the key of the CA is on a host, let etcd-deploy adopt --convert issue one', `or ${add}`],
+    }
+  if (logsInByCertificate(cluster))
+    return {
+      code,
+      message: "etcd's auth is on, but the member does not take certificates as logins yet",
+      next: [add, disable],
+    }
+  const message =
+    mode === 'mutual'
+      ? "etcd's auth is on, but etcd ignores the user root in the certificate of etcd-deploy (tls.clientCertAuth is false)"
+      : `etcd's auth is on, but etcd-deploy has no client certificate for the user root (tls.mode is ${mode}), and no password`
+  const certificate = mode === 'mutual' ? 'clientCertAuth: true' : "mode: 'mutual'"
+  return { code, message, next: [add, disable, `only tls: { ${certificate} } needs no password`] }
+}
+
+function provide(source: SecretSource, what: string): string {
+  if (source.from === 'env') return `put ${what} into the environment variable ${source.name}`
+  return source.from === 'file' ? `put ${what} into ${source.path}` : `use a terminal to type ${what}`
 }

@@ -26,13 +26,15 @@ interface Purpose {
   command?: 'up' | 'restart' | undefined
   /** The command restarts members without writing their files. */
   keepsFiles?: boolean
+  /** The data of a snapshot may have another password of root, which the run then resets. */
+  isRestore?: boolean
 }
 
 /** Every reason why a change of these hosts would fail, found before any change. */
 export function preflight(
   cluster: Cluster,
   observed: ObservedState,
-  { isFormed, on, command, keepsFiles = false }: Purpose,
+  { isFormed, on, command, keepsFiles = false, isRestore = false }: Purpose,
 ): Problem[] {
   return [
     ...cluster.nodes.flatMap((node) => {
@@ -46,8 +48,7 @@ export function preflight(
         also: isMember ? [...leavingOut(cluster, observed, command), ...waysWithout(cluster, node.name, observed)] : [],
       })
     }),
-    // One host reports it, but it applies to the whole cluster.
-    ...authProblems(cluster, observed),
+    ...authProblems(cluster, observed).filter(({ error }) => !isRestore || error.code !== 'root-password-wrong'),
     ...[...clockProblems(observed), ...formerConfigProblems(cluster, observed)].filter((problem) =>
       concerns(problem, on),
     ),

@@ -5,6 +5,7 @@ import type { Cluster, HostCluster } from '../inventory/model.ts'
 import type { Left } from '../pki/state.ts'
 import type { ObservedState } from '../observe/state.ts'
 import { isRemoved } from '../observe/members.ts'
+import { loginLayoutOf, needsPassword } from '../etcd/login/layout.ts'
 
 /** Hosts that were unreachable when their members were removed, and still need a cleanup. */
 export function leftProblems(cluster: Cluster, left: readonly Left[], observed: ObservedState): Problem[] {
@@ -37,6 +38,7 @@ export function byHand(cluster: HostCluster, instead = 'or by hand, as root ther
     `  ${disableOwn(cluster)} && ${isUnused} &&`,
     ...folders.map((folder) => `    mv -T ${folder}/member ${folder}/member.removed &&`),
     ...(cluster.tls.mode === 'off' ? [] : [`    rm -r ${at.tlsDir} ${at.adminDir} &&`]),
+    ...(needsPassword(cluster) ? [`    rm -rf ${loginLayoutOf(cluster).dir} &&`] : []),
     `    rm ${at.unit}`,
   ]
 }

@@ -9,6 +9,7 @@ import type { BroughtBinaries } from '../desired/fetch-binaries.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { ProbeOf } from '../observe/probe/parsed.ts'
 import type { ObservedHost, ObservedState } from '../observe/state.ts'
+import type { DesiredLogin } from './login/desired-login.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {
@@ -62,6 +63,8 @@ export interface ProviderOptions extends ClusterChange {
   on?: ReadonlySet<NodeName> | undefined
   /** Reads the secrets among the files of features. */
   reveal?: RevealSecret | undefined
+  /** Set if the hosts need the password of root, and the run may install it. */
+  login?: DesiredLogin | undefined
   /** The operation record beside the inventory. */
   recorded?: OperationRecord | undefined
 }

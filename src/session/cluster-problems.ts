@@ -46,6 +46,7 @@ export function clusterProblems(
         on,
         command: narrowable(change),
         keepsFiles: may === 'restart',
+        isRestore: change.restores !== undefined,
       }),
     ),
     ...(change.check?.(change, all) ?? []),
@@ -61,7 +62,7 @@ export function clusterProblems(
     ...checkCopiedData(cluster, observed).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
     ...(isFormed ? startProblems(cluster, change, observed) : []),
     ...(may === 'form' && !isFormed ? archivedData(cluster, change, observed) : []),
-    ...(may === 'form' || isNarrowedUp(change) ? releaseProblems(cluster.version, observed) : []),
+    ...(may === 'form' || isNarrowedUp(change) ? releaseProblems(cluster.version, observed, cluster.auth) : []),
   ]
 }
 

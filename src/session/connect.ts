@@ -21,7 +21,7 @@ export interface Connecting {
 
 /** `places`: all SSH addresses of nodes that may have other addresses than in the inventory. */
 export async function connectToAll(
-  cluster: Machines & Pick<Cluster, 'concurrency'>,
+  cluster: Cluster | (Machines & Pick<Cluster, 'concurrency'>),
   places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
   { command, options, emit, ask, reveal, signal, attempts, isAttended = process.stdin.isTTY }: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
@@ -29,26 +29,33 @@ export async function connectToAll(
   // Without a terminal, an unknown host key is rejected.
   const mayAccept = options.acceptNewHostKeys === true || process.stdin.isTTY
   const targets = cluster.nodes.map(({ name, ssh }): [NodeName, SshTarget] => [name, ssh])
-  return connectAll(new Map<NodeName, SshTarget | readonly SshTarget[]>([...targets, ...(places ?? [])]), {
-    concurrency: cluster.concurrency,
-    signal,
-    timeoutMs: cluster.timeouts.connectMs,
-    timeoutMsOf: (name: string) => Math.min(timeoutsOf(cluster, name).connectMs, shortTimeoutsMs[command] ?? Infinity),
-    revealSecret: reveal,
-    ...(attempts && { attempts }),
-    ...(isAttended && {
-      askPerson: (question: string) => ask.secret(question, 'run the command on a terminal to answer it'),
-    }),
-    ...(mayAccept && {
-      confirmHostKey: (host: string, fingerprint: string, type: string) =>
-        ask.confirm(
-          `${host} is not in known_hosts. Its ${type} key is ${fingerprint}. Trust this key?`,
-          '--accept-new-host-keys',
-        ),
-    }),
-    onWarning: (warning) => emit({ type: 'warning', ...warning }),
-    onCommand: (report) => emit({ type: 'command', ...report, durationMs: Math.round(report.durationMs) }),
-  })
+  const connections = await connectAll(
+    new Map<NodeName, SshTarget | readonly SshTarget[]>([...targets, ...(places ?? [])]),
+    {
+      concurrency: cluster.concurrency,
+      signal,
+      timeoutMs: cluster.timeouts.connectMs,
+      timeoutMsOf: (name: string) =>
+        Math.min(timeoutsOf(cluster, name).connectMs, shortTimeoutsMs[command] ?? Infinity),
+      revealSecret: reveal,
+      ...(attempts && { attempts }),
+      ...(isAttended && {
+        askPerson: (question: string) => ask.secret(question, 'run the command on a terminal to answer it'),
+      }),
+      ...(mayAccept && {
+        confirmHostKey: (host: string, fingerprint: string, type: string) =>
+          ask.confirm(
+            `${host} is not in known_hosts. Its ${type} key is ${fingerprint}. Trust this key?`,
+            '--accept-new-host-keys',
+          ),
+      }),
+      onWarning: (warning) => emit({ type: 'warning', ...warning }),
+      onCommand: (report) => emit({ type: 'command', ...report, durationMs: Math.round(report.durationMs) }),
+    },
+  )
+  if (!('auth' in cluster) || cluster.auth?.root === undefined) return connections
+  const { lendingPasswords } = await import('./login/lending-hosts.ts')
+  return lendingPasswords({ cluster, connections, reveal, signal })
 }
 
 /** Returns a function that replaces one of these connections. It does not repeat a login whose password was refused. */

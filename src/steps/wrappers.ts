@@ -13,10 +13,15 @@ import { realPath } from '../observe/mount-options.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../observe/state.ts'
 import { ownWrappers, wrapperPlaces } from '../observe/wrappers.ts'
 import { hostChange, without } from './host-change.ts'
+import { rootLogin } from './root-login.ts'
 
-/** Installs the commands `etcdctl` and `etcdutl` for users on the host. */
+/** Installs the commands `etcdctl` and `etcdutl` for users on the host, and the password with which etcdctl logs in. */
 export const etcdctl: EtcdStep = {
   name: 'etcdctl',
+  next: (desired, observed) => [...rootLogin.next(desired, observed), ...wrappers.next(desired, observed)],
+}
+
+const wrappers: Pick<EtcdStep, 'next'> = {
   next: ({ cluster, members }, observed) =>
     reachedHosts(observed).flatMap(([host, on]) => {
       const wrapper = isUntouched(cluster, on) ? undefined : members.get(host)?.wrapper

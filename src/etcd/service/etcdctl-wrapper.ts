@@ -4,6 +4,7 @@ import { proxyVariables } from '../settings/proxies.ts'
 import { managedHeader } from './unit.ts'
 import { outsideClientUrls, localClientUrl } from '../urls.ts'
 import { minorSeries } from '../releases/versions.ts'
+import { loginLayoutOf, needsPassword } from '../login/layout.ts'
 
 /**
  * Returns the script `etcdctl` for users on the host. It adds endpoints and the admin's certificate, unless the user sets them. It checks
@@ -32,13 +33,19 @@ done
 # Members are not behind the proxy that a login may have.
 unset ${proxyVariables.join(' ')}
 [ "$own_endpoints" ] || export ETCDCTL_ENDPOINTS="$endpoints"
-${certificates}${minorSeries(cluster.version) === '3.3' ? 'export ETCDCTL_API=${ETCDCTL_API:-3}\n' : ''}exec ${at.etcdctl} "$@"
+${certificates}${minorSeries(cluster.version) === '3.3' ? 'export ETCDCTL_API=${ETCDCTL_API:-3}\n' : ''}${loginLine(cluster)}exec ${at.etcdctl} "$@"
 `
 }
 
 /** etcdutl works on files and needs no settings. Unlike a link, a script can name the cluster that owns it. */
 export function etcdutlWrapper(cluster: Cluster): string {
   return `#!/bin/sh\n${managedHeader(cluster)}\nexec ${layoutOf(cluster).etcdutl} "$@"\n`
+}
+
+/** Other endpoints may belong to another cluster, which must not get the password. */
+function loginLine(cluster: Cluster): string {
+  const { program } = loginLayoutOf(cluster)
+  return needsPassword(cluster) ? `[ "$own_endpoints" ] || [ ! -x ${program} ] || exec ${program} "$@"\n` : ''
 }
 
 function certificateLines(cluster: Cluster): string {

@@ -20,6 +20,7 @@ import { shellFile } from '../../base/shell-file.ts'
 import { clean } from '../../ui/text.ts'
 import { bytesText } from '../../ui/units.ts'
 import type { LoadResult } from './model.ts'
+import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
 type Size = LoadResult['size']
 
@@ -34,6 +35,7 @@ export async function withLoad<T>(
   const recorded = await session.state.record.read()
   const refuseAt = (now: ObservedState): void =>
     refuse(session, [...otherOperation(recorded, now), ...loadProblems(cluster, now, size)])
+  refuseWithoutLogin(cluster, observed)
   refuseAt(observed)
   const rate = `${writesPerS[size]} keys a second`
   const question = `Write ${rate} to ${cluster.name} for a minute (${bytesText(growthBytes(size))}), then compact? Clients get slower, the history of all keys is deleted, and slow watchers must read everything again.`

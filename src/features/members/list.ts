@@ -9,12 +9,15 @@ import type { Cluster, Node } from '../../inventory/model.ts'
 import type { MemberMatch } from '../../observe/match-members.ts'
 import { isHealthy, matchedMembers, mayBeMember, memberHost, nameOf } from '../../observe/members.ts'
 import { checkNewerData } from '../../preflight/data/newer.ts'
-import type { ObservedState } from '../../observe/state.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
 /** Prints etcd's members beside the nodes of the inventory. Returns exit code 4 if they differ. */
 export function memberList(options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'member list', stdout: 'answer' }, options, async (session) => {
     const { cluster, observed } = await observeMembers(session)
+    // Older releases list their members without a login.
+    if (!reachedHosts(observed).some(([, on]) => on.etcd?.members !== undefined)) refuseWithoutLogin(cluster, observed)
     const rows = memberRows(cluster, observed)
     const output: MembersJson = { v: 1, type: 'members', members: rows }
     if (options.json === true) session.answer(`${JSON.stringify(output)}\n`)

@@ -49,8 +49,6 @@ export function votes({ health }: Pick<Judged, 'health'>): boolean {
 
 function serves({ host, elsewhere, status, clusterAlarmed, entry }: MemberReading): boolean {
   if (host?.etcd?.healthy === true || elsewhere?.healthy === true) return true
-  // Until its conversion, a member with authentication may refuse our read. It does so only after the quorum has confirmed the read.
-  if (host?.found !== undefined && /permission denied|user name is empty/.test(host.etcd?.trouble ?? '')) return true
   // A learner rejects the read of `endpoint health`, and an alarm fails it on all members. Then a known leader is sufficient.
   const isLearner = status?.isLearner === true || entry?.isLearner === true
   return (clusterAlarmed || isLearner) && status?.leader !== undefined

@@ -35,6 +35,7 @@ import { savedSnapshot } from './saved-snapshot.ts'
 import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
 import { upgrading } from './recorded.ts'
 import { suspendableOperations } from '../../engine/operation-traits.ts'
+import { lockoutProblems } from '../../preflight/releases/lockouts.ts'
 
 const operationName = 'upgrade'
 /** A CA rotation may be paused during the upgrade. */
@@ -159,7 +160,8 @@ function planOf(
   return {
     record,
     check: async () => {
-      if (isNew) return checkBegin(desired, way, observed, isNamed)
+      const lockouts = lockoutProblems(desired.cluster.auth, way.from, way.to)
+      if (isNew) return [...lockouts, ...(await checkBegin(desired, way, observed, isNamed))]
       return own === record ? [] : checkTurn(desired, own, observed)
     },
     needs: { leadsTo: desired.cluster },

@@ -1,6 +1,7 @@
 import type { ProbeOutput } from '../../engine/playbook.ts'
 import { parseEndpointStatus, parseMemberList } from '../../etcd/etcdctl-output.ts'
 import type { ObservedEtcd } from '../state.ts'
+import { loginIn, wantsUser } from './login.ts'
 
 export function readEtcd(output: ProbeOutput | undefined): ObservedEtcd | undefined {
   // These lines are about the files of the member, which are also read while it is stopped.
@@ -25,13 +26,17 @@ export function readEtcd(output: ProbeOutput | undefined): ObservedEtcd | undefi
   // etcd 3.3 lists its alarms in the format in which later releases include them in the status.
   const alarms = answer('alarms')
   const listed = alarms.code === 0 ? alarms.text.split('\n').filter((line) => line.includes('alarm:')) : []
+  const login = loginIn(output.stdout)
+  const isRefused = health.code !== 0 && wantsUser(health.text)
   return {
-    healthy: health.code === 0,
+    healthy: health.code === 0 || isRefused,
+    ...(isRefused && { wantsUser: true }),
+    ...(login && { login }),
     peerConnections: answer('connected')
       .text.split('\n')
       .filter((line) => line !== ''),
     ...(withoutQuorum.code > 0 && tookMs < silenceMs ? { refusesReads: true } : {}),
-    ...(withoutQuorum.code === 0 ? { answers: true } : {}),
+    ...(withoutQuorum.code === 0 || wantsUser(withoutQuorum.text) ? { answers: true } : {}),
     ...(alarms.code > 0 ? { hidesAlarms: true } : {}),
     status: endpoint && { ...endpoint, errors: [...endpoint.errors, ...listed] },
     members: list?.members,

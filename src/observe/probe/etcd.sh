@@ -33,9 +33,11 @@ ask() {
 # If a read through quorum fails, a read without quorum shows whether the member rejects all reads: such an answer arrives at once, while a
 # missing answer or a failed connection takes the whole 2 s of etcdctl_soon.
 ask_read() {
-  code=0; output=$(etcdctl_soon "$@" 2>&1) || code=$?
+  code=0; output=$(export LOGIN=report; etcdctl_soon "$@" 2>&1) || code=$?
   printf '%s\nexit %s\n' "$output" "$code" | sed 's/^/health /'
+  report_login "$output"
   [ "$code" != 0 ] || return 0
+  export LOGIN=never
   began=$(date +%s%N); ask serializable "$@" --consistency=s
   echo "serializable took $((($(date +%s%N) - began) / 1000000))"
 }

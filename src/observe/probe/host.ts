@@ -11,6 +11,7 @@ import { portInHex } from '../network/peer-connections.ts'
 import type { ObservedHost, ReachedHost } from '../state.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { featureFiles, pathsOf, type FeatureFile } from '../../etcd/feature-files.ts'
+import { loginLayoutOf } from '../../etcd/login/layout.ts'
 
 /** Files whose text is read; of the others, only the SHA-256. */
 function textFiles(cluster: Cluster): string[] {
@@ -34,6 +35,7 @@ function textFiles(cluster: Cluster): string[] {
 
 function hashedFiles(cluster: Cluster): string[] {
   const at = layoutOf(cluster)
+  const login = loginLayoutOf(cluster)
   return [
     ...textFiles(cluster),
     ...featurePaths(cluster, 'secret'),
@@ -43,6 +45,8 @@ function hashedFiles(cluster: Cluster): string[] {
     at.peerCrl,
     at.adminCa,
     at.adminKey,
+    login.program,
+    login.password,
   ]
 }
 

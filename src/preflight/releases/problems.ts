@@ -3,9 +3,15 @@ import { DeployError } from '../../base/errors.ts'
 import { advisoriesOf } from './advisories.ts'
 import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { Auth } from '../../inventory/model.ts'
+import { lockoutProblems } from './lockouts.ts'
 
 /** Warns once about each desired or running release that has advisories. */
-export function releaseProblems(desired: string, observed: ObservedState = { hosts: new Map() }): Problem[] {
+export function releaseProblems(
+  desired: string,
+  observed: ObservedState = { hosts: new Map() },
+  auth?: Auth,
+): Problem[] {
   const running = reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.version ?? [])
   return [...new Set([desired, ...running])].flatMap((version) => {
     const advisories = advisoriesOf(version)
@@ -20,6 +26,7 @@ export function releaseProblems(desired: string, observed: ObservedState = { hos
       next: [
         ...advisories.map(({ id, text, fixedIn }) => `${id}: ${text} (fixed in ${fixedIn})`),
         `use ${fixed} or newer; for a running cluster: ${way}`,
+        ...lockoutProblems(auth, version, fixed).flatMap(({ error }) => [`but ${error.message}`, ...error.next]),
       ],
     })
     return [{ error, warning: true }]

@@ -20,6 +20,8 @@ import { runStages, type Running } from '../run-stages.ts'
 import type { Session } from '../session.ts'
 import { snapshotBeforeChange } from '../snapshot/before-change.ts'
 import type { Progress } from './recorded.ts'
+import { traitsOf } from '../../engine/operation-traits.ts'
+import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
 export interface OperationOptions extends ChangeOptions, PauseOptions, AbortOptions {
   /** `--no-snapshot` sets this to false. */
@@ -92,6 +94,7 @@ export async function runOperation(
   const { emit } = session
   if (options.abort === true && cancellation !== undefined) return abortOperation(session, operation, cancellation)
   const observed = await operation.observe()
+  if (traitsOf(operation).formsNewCluster !== true) refuseWithoutLogin(session.cluster, observed)
   const found = { observed, ...(await findRecords(session, operation, observed)) }
   const plan = await operation.decide(found)
   if (plan === undefined) return exitCode.done

@@ -12,6 +12,7 @@ import type { Cluster, Node } from '../../inventory/model.ts'
 import { isHealthy, isLeader, voters } from '../../observe/members.ts'
 import { reached, type ReachedHost, type ObservedState } from '../../observe/state.ts'
 import { warnOfV2Keys } from '../../observe/v2-keys.ts'
+import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
 export type { SavedSnapshot } from './download.ts'
 
@@ -31,6 +32,7 @@ export async function takeSnapshot(
   refuseExisting(file)
   const { connections } = context
   const { cluster, observed } = await observeMembers(context)
+  refuseWithoutLogin(cluster, observed)
   const nodes = cluster.nodes.filter((node) => node.name !== without)
   const { mayLackWrites, clusterId, ...from } = healthiest({ ...cluster, nodes }, observed)
   const resumableIn = resumes && !mayLackWrites ? clusterId : undefined

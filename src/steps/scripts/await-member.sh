@@ -1,6 +1,6 @@
 # Polls until a linearizable read through the member succeeds. Then the member has quorum and has caught up with the leader.
 
-serves() { etcdctl_soon get etcd-deploy/any --keys-only ${consistency:+"$consistency"} >/dev/null 2>&1; }
+serves() { can_read ${consistency:+"$consistency"}; }
 keeps_crashing() { [ $((${restarts:-0} - ${restarts_before:-0})) -ge 3 ]; }
 await_member() { # deadline in seconds, the process that must end first (or empty)
   read_seconds; until=$((seconds + $1)) old_pid=$2 starts=1

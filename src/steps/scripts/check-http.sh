@@ -1,7 +1,7 @@
 # Before 3.4.25 and 3.5.8, a member with http and https on one port may pass gRPC requests over http to its TLS server, which rejects them.
 # This is random at each start and for each address (etcd issue 15495). Only another restart helps.
 
-answers() { timeout -k 1 3 "$etcdctl" --dial-timeout=1s --command-timeout=1s get etcd-deploy/any --keys-only --consistency=s >/dev/null 2>&1; }
+answers() { can_read --consistency=s --command-timeout=1s; }
 fails_over_http() {
   read_listens
   rest=$listens all=,$listens

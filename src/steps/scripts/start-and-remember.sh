@@ -15,7 +15,7 @@ LIST
 members=$*
 # If all members have started, this one is healthy too. Otherwise a read shows whether it is.
 # shellcheck disable=SC2086 # One id a word
-serves() { all_started $members || etcdctl_soon get etcd-deploy/any --keys-only >/dev/null 2>&1; }
+serves() { all_started $members || can_read; }
 . ./start-and-wait.sh
 
 for _ in 1 2 3 4 5 6 7 8 9 10; do

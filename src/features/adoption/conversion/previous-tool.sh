@@ -76,7 +76,7 @@ await_previous() { # seconds
   { read -r url; read -r admin_ca; read -r admin_cert; read -r admin_key; } <"$adopted/access"
   read_seconds; until=$((seconds + $1))
   point_to "$url"
-  while ! etcdctl_soon get etcd-deploy/any --keys-only >/dev/null 2>&1; do
+  until can_read || wants_user "$reply"; do
     read_seconds; [ "$seconds" -lt "$until" ] || return 1
     if [ "$tool_kind" = unit ] && systemctl is-failed -q "$tool"; then echo "$tool has failed: journalctl -u $tool" >&2; return 1; fi
     sleep 0.5

@@ -10,15 +10,11 @@ import { logsInByCertificate } from '../../../observe/found/admission.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
 import { foundCa, importCertificates } from '../conversion/import-certificates.ts'
+import { lacksLogin } from '../../../observe/login.ts'
 
 /** With etcd's authentication on, a member answers only its users. It knows a client certificate's user by the common name. */
 export function asksForUser(observed: ObservedState): boolean {
-  return reachedHosts(observed).some(([, { found, etcd }]) => {
-    const answers = etcd?.trouble ?? ''
-    return (
-      found !== undefined && etcd?.healthy !== true && /permission denied|user name is empty|invalid auth/.test(answers)
-    )
-  })
+  return reachedHosts(observed).some(([, on]) => on.found !== undefined && lacksLogin(on))
 }
 
 /**

@@ -6,6 +6,7 @@ import { layoutOf } from '../../../etcd/layout.ts'
 import { managedHeader } from '../../../etcd/service/unit.ts'
 import { outsideClientUrls, localClientUrl } from '../../../etcd/urls.ts'
 import { jobLayoutOf } from './layout.ts'
+import { etcdctlOf } from '../../../etcd/login/layout.ts'
 
 /** The script of the job, the same on all hosts. */
 export function backupJob(cluster: Cluster): string {
@@ -57,16 +58,16 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     secrets: Object.keys(backup.secrets).join(' '),
   }
   const command = (backup.copyWith ?? ['false']).map((word) => filledIn(word, jobLayoutOf(cluster).secrets)).join(' ')
-  return `${managedHeader(cluster)}\n${programSettings(cluster)}${assignments(values)}copy_with() { quietly ${command}; }\n`
+  return `${managedHeader(cluster)}\n${programSettings(cluster, etcdctlOf(cluster))}${assignments(values)}copy_with() { quietly ${command}; }\n`
 }
 
 /** The programs and certificates on a host, for both scripts. */
-export function programSettings(cluster: Cluster): string {
+export function programSettings(cluster: Cluster, etcdctl = layoutOf(cluster).etcdctl): string {
   const at = layoutOf(cluster)
   const { mode } = cluster.tls
   return assignments({
     etcd: at.etcd,
-    etcdctl: at.etcdctl,
+    etcdctl,
     etcdutl: at.etcdutl,
     ca: mode === 'off' ? '' : at.adminCa,
     cert: mode === 'mutual' ? at.adminCert : '',

@@ -9,6 +9,7 @@ import { ownWrappers } from '../../../observe/wrappers.ts'
 import type { EtcdStep } from '../../../desired/state.ts'
 import { changeEach, memberFolders, stopped, without } from '../../../steps/host-change.ts'
 import { shellFile } from '../../../base/shell-file.ts'
+import { loginRemoval } from '../../../steps/root-login.ts'
 
 /** Stops and disables all members at once, because the cluster is being removed. */
 export const disableMember: EtcdStep = {
@@ -60,8 +61,10 @@ export function archiveData({ purge }: { purge: boolean }): EtcdStep {
 export const removeFiles: EtcdStep = {
   name: 'files',
   reservedFor: 'down',
-  next: ({ cluster, keepsBinaries = false }, observed) =>
+  next: ({ cluster, keepsBinaries = false, keepsSecrets = false }, observed) =>
     changeEach(observed, (on) => {
+      const login = keepsSecrets ? undefined : loginRemoval(cluster, on)
+      if (login !== undefined) return login
       const areOwn = areOwnBinaries(cluster, on)
       const left = ours(cluster, on, hasOwnBinaries(cluster, on) && !keepsBinaries)
       if (left.length === 0) return undefined

@@ -43,20 +43,20 @@ export function checkSnapshotVersion(
   })
 }
 
-/** Refuses data with authentication if there are no client certificates, because all health checks would fail. */
+/** Refuses data with authentication if neither a certificate nor a password is a login, because all health checks would fail. */
 export function checkAuth(
-  { tls }: Cluster,
+  { tls, auth }: Cluster,
   { file, authEnabled = false }: Pick<SnapshotToRestore, 'file' | 'authEnabled'>,
 ): Problem[] {
-  if (!authEnabled || (tls.mode === 'mutual' && tls.clientCertAuth !== false)) return []
+  if (!authEnabled || auth?.root !== undefined || (tls.mode === 'mutual' && tls.clientCertAuth !== false)) return []
   if (tls.mode === 'mutual')
     return refusal({
       message: `${file} has etcd's authentication enabled, but with tls.clientCertAuth: false etcd-deploy cannot log in by its certificate`,
-      next: 'remove tls.clientCertAuth from the inventory',
+      next: 'set auth.root.password, or remove tls.clientCertAuth from the inventory',
     })
   return refusal({
     message: `${file} has etcd's authentication enabled, which needs client certificates, but tls.mode is ${tls.mode}`,
-    next: "set tls: { mode: 'mutual' } in the inventory",
+    next: "set auth.root.password, or tls: { mode: 'mutual' } in the inventory",
   })
 }
 

@@ -23,7 +23,7 @@ test.each([
   const found = asMember(running, new Date())
   const written = compared(member).cluster
   const cluster = { ...written, nodes: written.nodes.map((node) => ({ ...node, found })) }
-  const rejecting = { healthy: false, trouble: 'permission denied', members: undefined, status: undefined }
+  const rejecting = { login: { kind: 'missing' }, members: undefined, status: undefined } as const
   const on = host(cluster, 's1', { found, etcd: { ...etcd(cluster, 's1'), ...rejecting } })
   const ask = { confirm: (question: string) => Promise.reject(new Error(question)) }
   const session = { cluster, ask, changed: new Set() } as unknown as Session

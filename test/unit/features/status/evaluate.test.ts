@@ -55,21 +55,6 @@ describe('unhealthy members', () => {
     expect(status.exitCode).toBe(1)
   })
 
-  test('a member that adopt has found and that refuses a read for its user is healthy', () => {
-    const found = {
-      pid: '7',
-      upS: 0,
-      starter: { kind: 'unknown' },
-      executable: '/usr/bin/etcd',
-      settings: {},
-      access: { url: '', etcdctl: '', ca: '', cert: '', key: '' },
-    } as const
-    const refuses = { healthy: false, trouble: 'Error: etcdserver: permission denied' }
-    const node2 = host(three, 'node2', { found, etcd: etcd(three, 'node2', refuses) })
-    expect(member(reading({ node2 }), 'node2').health).toBe('healthy')
-    expect(member(reading({ node2: answers('node2', refuses) }), 'node2').health).toBe('unhealthy')
-  })
-
   test('a member with another service name is unreachable, not stopped, because it may run', () => {
     const renamed = {
       ...stopped(three, 'node2', { loaded: false }),

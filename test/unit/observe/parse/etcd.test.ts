@@ -13,3 +13,22 @@ test.each([
   const errors = readEtcd({ code: 0, stdout, firstLineAtMs: 0 })?.status?.errors
   expect(errors?.map((text) => text.trim())).toEqual(['alarm:CORRUPT'])
 })
+
+const refusal = 'health Error: etcdserver: user name is empty'
+
+test.each([
+  ['has no password', [refusal, 'health exit 1', '#@ login missing'], true, { kind: 'missing' }],
+  [
+    'has a wrong one',
+    [refusal, 'health Error: authentication failed', 'health exit 2', '#@ login wrong'],
+    true,
+    { kind: 'wrong' },
+  ],
+  ['has the right one', ['health exit 0', '#@ login accepted 0af3'], true, { kind: 'accepted', sha256: '0af3' }],
+  ['logs in too slowly', [refusal, 'health Error: context deadline exceeded', 'health exit 2'], true, undefined],
+  ['finds damaged data', [refusal, 'health Error: etcdserver: corrupt cluster', 'health exit 1'], false, undefined],
+  ['may not read its key file', ['health Error: open admin.key: permission denied', 'health exit 2'], false, undefined],
+])('tells the health of a member from the login, if the probe %s', (_, lines, healthy, login) => {
+  const etcd = readEtcd({ code: 0, stdout: `${lines.join('\n')}\n`, firstLineAtMs: 0 })
+  expect({ healthy: etcd?.healthy, login: etcd?.login }).toEqual({ healthy, login })
+})

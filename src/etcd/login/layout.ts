@@ -1,0 +1,32 @@
+import type { Cluster } from '../../inventory/model.ts'
+import { layoutOf } from '../layout.ts'
+
+/** The files with which a host logs in as etcd's user root. Only root can read them. */
+export interface LoginLayout {
+  dir: string
+  /** Stands in for etcdctl: see log-in.sh. */
+  program: string
+  password: string
+  /** The password before the last change, which older backups have. */
+  previous: string
+}
+
+/** Independent of `paths`, so that no edit of them loses the password. use-member.sh knows the path of the program, too. */
+export function loginLayoutOf({ service }: Pick<Cluster, 'service'>): LoginLayout {
+  const dir = `/etc/${service.name}-login`
+  return { dir, program: `${dir}/etcdctl-as-root`, password: `${dir}/password`, previous: `${dir}/password.previous` }
+}
+
+export function logsInByCertificate({ tls }: Pick<Cluster, 'tls'>): boolean {
+  return tls.mode === 'mutual' && tls.clientCertAuth !== false
+}
+
+/** A certificate is preferred, as it also works without quorum. */
+export function needsPassword(cluster: Pick<Cluster, 'tls' | 'auth'>): boolean {
+  return cluster.auth?.root !== undefined && !logsInByCertificate(cluster)
+}
+
+/** The etcdctl for timers. Other scripts get theirs from use-member.sh. */
+export function etcdctlOf(cluster: Cluster): string {
+  return needsPassword(cluster) ? loginLayoutOf(cluster).program : layoutOf(cluster).etcdctl
+}

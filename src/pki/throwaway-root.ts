@@ -1,0 +1,20 @@
+import { backdated } from './backdated.ts'
+import { makeCa } from './ca.ts'
+import { makeLeaf } from './leaf.ts'
+import type { Secret } from '../base/secret.ts'
+
+/** In PEM. The certificate serves an etcd on 127.0.0.1, and logs in to it as root, the user that etcd's authentication always has. */
+export interface ThrowawayRoot {
+  ca: string
+  certificate: string
+  key: Secret
+}
+
+/** Has a CA of its own, which no member trusts. */
+export async function makeThrowawayRoot(): Promise<ThrowawayRoot> {
+  const common = { key: 'ecdsa-p256', subject: {}, notBefore: backdated(Date.now()) } as const
+  const ca = await makeCa({ ...common, cluster: 'test', generation: 1, years: 1 })
+  const names = { dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] }
+  const leaf = await makeLeaf(ca, { ...common, ...names, kind: 'server', cn: 'root', days: 30 })
+  return { ca: ca.certificate.pem, certificate: leaf.certificate.pem, key: leaf.key }
+}

@@ -1,0 +1,22 @@
+import type { DesiredState } from '../../desired/state.ts'
+import type { Emit } from '../../engine/events.ts'
+import { withOtherPassword } from '../../observe/login.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import { desiredPassword } from './desired-password.ts'
+import type { PasswordSources } from './passwords.ts'
+
+export type DesiredLogin = (observed: ObservedState) => Promise<Pick<DesiredState, 'rootPassword' | 'throwawayRoot'>>
+
+/** The part of the desired state for a cluster that needs the password of root. Only a restore may replace an unknown password. */
+export function desiredLogin(
+  sources: PasswordSources & { emit: Emit },
+  { isRestore }: { isRestore: boolean },
+): DesiredLogin {
+  const passwordOf = desiredPassword(sources)
+  return async (observed) => {
+    const rootPassword = await passwordOf(observed)
+    if (!isRestore || withOtherPassword(sources.cluster, observed) === undefined) return { rootPassword }
+    const { makeThrowawayRoot } = await import('../../pki/throwaway-root.ts')
+    return { rootPassword, throwawayRoot: await makeThrowawayRoot() }
+  }
+}
