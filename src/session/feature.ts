@@ -7,6 +7,8 @@ import type { StatusSection } from './status-section.ts'
 import type { AfterRun } from './after-run.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Problem } from '../engine/problem.ts'
+import type { ObservedState } from '../observe/state.ts'
+import type { BeforeChange } from './snapshot/before-change.ts'
 import type { Session } from './session.ts'
 
 /** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
@@ -19,6 +21,8 @@ export interface Feature {
   files?: FeatureFiles
   /** Reads the hosts for warnings that only `plan` and `check` print, as they cost a round trip. */
   advice?(session: Session): Promise<Problem[]>
+  /** Secures the data before an operation with `--use-backup`. Throws if it cannot. */
+  insteadOfSnapshot?: (before: BeforeChange, observed: ObservedState) => Promise<void>
   /** Loads its sections of `status`. They appear in the order of the features. */
   status?(): Promise<readonly StatusSection[]>
   /** Loads its work on other machines. Returns undefined if this cluster needs none. */

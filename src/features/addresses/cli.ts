@@ -1,7 +1,7 @@
 import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abort, allowDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
+import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
 
 /** The types of commander take the dots for a list of arguments, but the value is one text. */
 const mapFlag = '--map <old=new,...>' as '--map <text>'
@@ -27,6 +27,7 @@ export function addChangeIp(root: Command, end: (code: ExitCode) => void): void 
     .option('--peer-port <port>', 'new peer port', portOption)
     .option('--client-port <port>', 'new client port', portOption)
     .option('--no-snapshot', noSnapshot)
+    .option('--use-backup', useBackup)
     .option('--allow-downtime', allowDowntime)
     .action(async (node, address, options) =>
       end(await (await import('./command.ts')).changeIp({ ...options, node, address })),

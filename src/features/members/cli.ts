@@ -1,7 +1,7 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abort, noSnapshot, withHostOptions } from '../../session/command-options.ts'
+import { abort, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
 
 export function addMember(root: Command, end: (code: ExitCode) => void): void {
   const member = root.command('member').description('list, add, remove and replace members').exitOverride()
@@ -26,6 +26,7 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .argument('<node>', 'node of the inventory; for a member without one, its name in etcd or its ID')
     .option('--abort', abort)
     .option('--no-snapshot', noSnapshot)
+    .option('--use-backup', useBackup)
     .action(async (name, options) => end(await (await import('./remove.ts')).memberRemove(name, options)))
 
   withHostOptions(member.command('replace'), ['member replace node2', 'member replace node2 --with 10.0.0.9'])
@@ -34,6 +35,7 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .option('--abort', abort)
     .option('--with <address>', 'rebuild it on a new host at this address')
     .option('--no-snapshot', noSnapshot)
+    .option('--use-backup', useBackup)
     .option('--allow-access-changes', 'before adopt --convert: accept that it admits other clients than the others do')
     .action(async (name, options) => {
       const { memberReplace } = await import('./replace.ts')

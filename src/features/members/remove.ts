@@ -116,7 +116,7 @@ async function planOf(
     },
     // Beside another operation, the members have the certificates of its current stage.
     needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
-    snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum' },
+    snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum', leaving: target.name },
     editInventory: async (keep) => {
       const edited = await editInventory(whole, target, { observed, own }, keep)
       // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the end.

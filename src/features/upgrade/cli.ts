@@ -1,7 +1,7 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abort, allowDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
+import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
 
 export function addUpgrade(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('upgrade'), [
@@ -18,5 +18,6 @@ export function addUpgrade(root: Command, end: (code: ExitCode) => void): void {
     .option('--allow-downtime', allowDowntime)
     .option('--abort', abort)
     .option('--no-snapshot', noSnapshot)
+    .option('--use-backup', useBackup)
     .action(async (release, options) => end(await (await import('./command.ts')).upgrade(release, options)))
 }

@@ -18,15 +18,17 @@ import { withoutNewNodes } from '../without-new-nodes.ts'
 import { movesRecorded } from './recorded-places.ts'
 import { runStages, type Running } from '../run-stages.ts'
 import type { Session } from '../session.ts'
-import { snapshotBeforeChange } from '../snapshot/before-change.ts'
+import {
+  refuseWrongFlags,
+  snapshotBeforeChange,
+  type BeforeChange,
+  type SnapshotFlags,
+} from '../snapshot/before-change.ts'
 import type { Progress } from './recorded.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
-export interface OperationOptions extends ChangeOptions, PauseOptions, AbortOptions {
-  /** `--no-snapshot` sets this to false. */
-  snapshot?: boolean
-}
+export interface OperationOptions extends ChangeOptions, PauseOptions, AbortOptions, SnapshotFlags {}
 
 /** A command with several stages that can be resumed after an interruption. `runOperation` calls its functions in this order. */
 export interface Operation {
@@ -63,7 +65,7 @@ export interface Plan {
   /** Asks the user. Returns the answers that belong in the record. */
   ask?(): Promise<OperationRecord['args'] | void>
   /** The members of which a new operation saves a snapshot first, unless `--no-snapshot` is set. */
-  snapshot?: { of: Session; needs?: 'quorum'; without?: string } | undefined
+  snapshot?: BeforeChange | undefined
   /** Edits the inventory. Must call `keep` first, which saves the snapshot and the record. */
   editInventory?(keep: (more?: OperationRecord['args']) => Promise<void>): Promise<EditedInventory>
   /** Changes the hosts, with the edited inventory in the session. By default, runs the stages from the registry. */
@@ -93,6 +95,7 @@ export async function runOperation(
   const { name, cancellation } = operation
   const { emit } = session
   if (options.abort === true && cancellation !== undefined) return abortOperation(session, operation, cancellation)
+  refuseWrongFlags(session.cluster, options)
   const observed = await operation.observe()
   if (traitsOf(operation).formsNewCluster !== true) refuseWithoutLogin(session.cluster, observed)
   const found = { observed, ...(await findRecords(session, operation, observed)) }
@@ -106,7 +109,7 @@ export async function runOperation(
   let kept: Promise<void> | undefined
   const keep = (more?: OperationRecord['args']): Promise<void> => {
     record = { ...record, args: { ...record.args, ...more } }
-    return (kept ??= keepFirst(session, plan, record, found.own === undefined && options.snapshot !== false))
+    return (kept ??= keepFirst(session, plan, record, found.own === undefined ? options : { snapshot: false }))
   }
   const edited = await plan.editInventory?.(keep)
   await keep()
@@ -143,11 +146,11 @@ async function runRecorded(
 }
 
 /** Saves the snapshot before the record, so that a run that is killed meanwhile leaves no unfinished operation. */
-async function keepFirst(session: Session, plan: Plan, record: OperationRecord, takesSnapshot: boolean): Promise<void> {
+async function keepFirst(session: Session, plan: Plan, record: OperationRecord, flags: SnapshotFlags): Promise<void> {
   const report = (step: OperationStep): void => session.emit({ type: 'operation-step', operation: record.name, step })
   if (plan.snapshot !== undefined) {
     report('snapshot')
-    if (takesSnapshot) await snapshotBeforeChange(plan.snapshot.of, plan.snapshot.needs, plan.snapshot.without)
+    if (flags.snapshot !== false) await snapshotBeforeChange(plan.snapshot, flags)
   }
   // Without an edit, the engine writes the record when it has the locks.
   if (plan.editInventory === undefined) return

@@ -20,7 +20,7 @@ export interface LocalSnapshot {
 }
 
 /**
- * Copies a snapshot into a directory of a host that only root can write to, unless it is there already. Returns its path there. An
+ * Copies a snapshot into a directory of a host that only root can write to, unless the host has it. Returns its path there. An
  * interrupted upload resumes. The caller removes the directory.
  */
 export function uploadSnapshot(

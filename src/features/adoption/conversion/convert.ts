@@ -129,7 +129,7 @@ async function decide(session: Session, options: ConvertOptions, { observed, own
       if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
       await confirmQuorumImpact(session, options, { names: open, why: 'to convert it' }, observed)
     },
-    snapshot: { of: session },
+    snapshot: { of: session, hasNoBackups: true },
     run: async (_, about) => {
       if (store === undefined) {
         const clusterId = reachedHosts(observed).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]

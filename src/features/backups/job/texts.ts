@@ -6,6 +6,7 @@ import { layoutOf } from '../../../etcd/layout.ts'
 import { managedHeader } from '../../../etcd/service/unit.ts'
 import { outsideClientUrls, localClientUrl } from '../../../etcd/urls.ts'
 import { jobLayoutOf } from './layout.ts'
+import { quotaOf } from '../../../etcd/quota.ts'
 import { etcdctlOf } from '../../../etcd/login/layout.ts'
 
 /** The script of the job, the same on all hosts. */
@@ -105,11 +106,17 @@ export function backupService(cluster: HostCluster): string {
   return serviceText(cluster, 'backup', [
     `ExecStart=/bin/sh ${at.job} ${at.settings}`,
     '# A copy that hangs must not prevent the next backups.',
-    `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS))}s`,
+    `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS, secondsForQuota(cluster)))}s`,
     ...protection,
     // A copy in a private /tmp would vanish with the run.
     `PrivateTmp=${copyWith?.some((word) => /(?<![\w/.-])(\/var)?\/tmp(?![\w.-])/.test(word)) === true ? 'no' : 'yes'}`,
   ])
+}
+
+/** An hour for etcd's default quota of 2 GiB, and more for a larger one. */
+function secondsForQuota({ nodes }: Cluster): number {
+  const quotas = nodes.map(({ settings }) => quotaOf(settings['quota-backend-bytes']) ?? 0)
+  return Math.ceil((3600 * Math.max(...quotas)) / 2 ** 31)
 }
 
 export function testService(cluster: Cluster): string {

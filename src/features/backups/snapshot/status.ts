@@ -3,6 +3,7 @@ import { snapshotStatus, type SnapshotStatus } from '../../../etcd/snapshot/snap
 import { cleanLine } from '../../../ui/text.ts'
 import { bytesText, countText } from '../../../ui/units.ts'
 import { toExitCode } from '../../../session/print-error.ts'
+import { whileReading } from '../../../session/snapshot/reading.ts'
 
 export interface SnapshotStatusOptions {
   json?: true
@@ -20,7 +21,7 @@ export interface SnapshotStatusJson extends Omit<SnapshotStatus, 'hash'> {
 /** Verifies a local snapshot, without connecting to hosts. */
 export function snapshotStatusOf(file: string, options: SnapshotStatusOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
-    const status = await snapshotStatus(file, options)
+    const status = await whileReading(file, (onProgress) => snapshotStatus(file, { ...options, onProgress }))
     const json: SnapshotStatusJson = { v: 1, type: 'snapshot-status', ...status, hash: hexOf(status.hash) }
     process.stdout.write(`${options.json === true ? JSON.stringify(json) : text(status)}\n`)
     return exitCode.done

@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from '@commander-js/extra-
 
 import type { ExitCode } from '../../../base/errors.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
-import { changing, withFile } from '../../../session/command-options.ts'
+import { changing, useBackup, withFile } from '../../../session/command-options.ts'
 import { daysOf } from '../../../session/options.ts'
 import type { RotateOptions } from './command.ts'
 
@@ -33,6 +33,7 @@ export function addRotateCerts(root: Command, end: (code: ExitCode) => void): vo
     .option('--abort', 'return to the old CA; possible until members trust only the new one')
     .addOption(new Option('--to <ca>', 'use the CA that was imported with certs import-ca').choices(['imported']))
     .option('--no-snapshot', 'save no snapshot before a CA rotation')
+    .option('--use-backup', useBackup)
     .action(async (file, options) => {
       refuseWithoutCa(rotate, options)
       end(await (await import('./command.ts')).rotateCerts(withFile(options, file)))
@@ -49,6 +50,7 @@ function refuseWithoutCa(command: Pick<Command, 'error'>, options: RotateOptions
     options.abort === true ? '--abort' : undefined,
     options.to === undefined ? undefined : '--to',
     options.snapshot === false ? '--no-snapshot' : undefined,
+    options.useBackup === true ? '--use-backup' : undefined,
   ].find((option) => option !== undefined)
   if (ca !== true && ofCa !== undefined) command.error(`error: ${ofCa} requires --ca`)
   if (ca === true && (only !== undefined || ifExpiring !== undefined))

@@ -1,7 +1,14 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../../base/errors.ts'
-import { abort, allowDowntime, noSnapshot, withFile, withHostOptions } from '../../../session/command-options.ts'
+import {
+  abort,
+  allowDowntime,
+  noSnapshot,
+  useBackup,
+  withFile,
+  withHostOptions,
+} from '../../../session/command-options.ts'
 import { withoutMachines } from '../rotate/cli.ts'
 
 export function addTls(root: Command, end: (code: ExitCode) => void): void {
@@ -18,6 +25,7 @@ export function addTls(root: Command, end: (code: ExitCode) => void): void {
     .option('--no-pause', 'skip the pause, if no clients run outside the hosts')
     .option('--without <names>', withoutMachines)
     .option('--no-snapshot', noSnapshot)
+    .option('--use-backup', useBackup)
     .action(async (file, options) => end(await (await import('./command.ts')).tlsEnable(withFile(options, file))))
   withHostOptions(tls.command('isolate-peers'), ['tls isolate-peers'])
     .description('admit only members at the peer port, where etcd checks no roles; needs no downtime')

@@ -1,0 +1,74 @@
+import { DeployError, refusedError } from '../../base/errors.ts'
+import { isHealthy, isLeader } from '../../observe/members.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { Session } from '../../session/session.ts'
+import type { BeforeChange } from '../../session/snapshot/before-change.ts'
+import { saveOn } from './now.ts'
+import { readBackups, type BackupJson } from './stored/read-backups.ts'
+
+/** Makes sure that a host which stays in the cluster has a good backup of the present data. Saves one if there were writes since the last. */
+export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<void> {
+  const { of: session, without, leaving } = before
+  const healthy = reachedHosts(observed).filter(([name, on]) => name !== without && isHealthy(on))
+  const statuses = healthy.flatMap(([, on]) => on.etcd?.status ?? [])
+  const present = {
+    clusterId: statuses[0]?.clusterId,
+    revision: Math.max(...statuses.map(({ revision }) => Number(revision))),
+    without,
+    leaving,
+  }
+  const find = async (): Promise<BackupJson | undefined> =>
+    (await readBackups(session)).find((backup) => isFresh(backup, present))
+  // A follower has more time than the leader.
+  const [host] = healthy
+    .filter(([name]) => name !== leaving)
+    .toSorted(([, a], [, b]) => Number(isLeader(a)) - Number(isLeader(b)))
+    .map(([name]) => name)
+  let backup = await find()
+  if (backup === undefined && host !== undefined) backup = await saveAndFind(session, host, find)
+  if (backup === undefined) throw noBackup()
+  session.emit({
+    type: 'note',
+    message: `instead of a snapshot: backup ${backup.name} on ${backup.host}, revision ${backup.revision}`,
+  })
+}
+
+interface Present extends Pick<BeforeChange, 'without' | 'leaving'> {
+  clusterId: string | undefined
+  revision: number
+}
+
+export function isFresh(
+  backup: Pick<BackupJson, 'clusterId' | 'revision' | 'host' | 'member' | 'comparedWith' | 'suspect'>,
+  { clusterId, revision, without, leaving }: Present,
+): boolean {
+  const isTrusted = backup.suspect === null && (backup.member !== without || backup.comparedWith !== null)
+  const stays = backup.host !== without && backup.host !== leaving
+  return backup.clusterId === clusterId && backup.revision >= revision && isTrusted && stays
+}
+
+/** The job fails if its copy does, or after it has found a damaged member. It may have saved a good backup nevertheless. */
+async function saveAndFind(
+  session: Session,
+  host: string,
+  find: () => Promise<BackupJson | undefined>,
+): Promise<BackupJson | undefined> {
+  try {
+    await saveOn(session, host)
+  } catch (error) {
+    if (session.signal.aborted || !(error instanceof DeployError)) throw error
+    const saved = await find()
+    if (saved === undefined) throw error
+    session.emit({ type: 'warning', host, message: `${error.message} after it was saved: ${error.answered}` })
+    return saved
+  }
+  return find()
+}
+
+function noBackup(): DeployError {
+  return refusedError({
+    message: 'no host that stays in the cluster has a good backup of the present data',
+    tried: 'use a backup instead of a snapshot',
+    next: ['see the backups: etcd-deploy backup list', 'or run the same command without --use-backup'],
+  })
+}
