@@ -1,4 +1,5 @@
 import type { AdoptJson } from '../features/adoption/report.ts'
+import type { AuthJson } from '../features/auth/list.ts'
 import type { BackupsJson } from '../features/backups/list.ts'
 import type { CertificatesJson } from '../features/certificates/certs/list-json.ts'
 import type { CheckJson } from '../features/check/model.ts'
@@ -24,6 +25,8 @@ export interface JsonOutput {
   status: ClusterStatus | ErrorLine | WarningLine
   /** A line of `member list`. */
   'member-list': MembersJson | ErrorLine
+  /** A line of `auth list`. */
+  'auth-list': AuthJson | ErrorLine
   /** A line of `certs list`. */
   'certs-list': CertificatesJson | ErrorLine
   /** A line of `endpoints`. */

@@ -8,6 +8,7 @@ import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import type { PkiStore } from '../pki/store.ts'
 import type { BroughtBinaries } from './fetch-binaries.ts'
 import type { Secret } from '../base/secret.ts'
+import type { Additions } from './additions.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'
@@ -34,6 +35,7 @@ export interface WorkOut {
   brought: BroughtBinaries | undefined
   /** The secrets among the files of features, by their paths. */
   secrets?: ReadonlyMap<string, Secret>
+  additions?: readonly Additions[]
 }
 
 /** Computes the files of each reachable host from the inventory, `pki/` and the facts about the host. */
@@ -50,7 +52,7 @@ export function desiredMembers(input: WorkOut): ReadonlyMap<NodeName, DesiredMem
 }
 
 function desiredMember(
-  { cluster: all, formation, store, peerName, due, brought, secrets = new Map() }: WorkOut,
+  { cluster: all, formation, store, peerName, due, brought, secrets = new Map(), additions = [] }: WorkOut,
   node: Node,
   host: ReachedHost,
 ): DesiredMember {
@@ -71,6 +73,7 @@ function desiredMember(
       token: formation.token,
       architecture,
       trust,
+      added: Object.fromEntries(additions.flatMap(({ environment }) => Object.entries(environment))),
       ...started,
     })
   const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)
@@ -81,7 +84,7 @@ function desiredMember(
   return {
     node,
     binaries: brought === undefined ? missingBinaries(cluster, host) : (brought.get(architecture) ?? []),
-    certificates: certificateFiles(cluster, node, store, due),
+    certificates: [...certificateFiles(cluster, node, store, due), ...additions.flatMap(({ keys }) => keys)],
     wrapper: textFile(at.wrapper, etcdctlWrapper(cluster, local), { mode: 0o755, owner: 'root', group: 'root' }),
     env: textFile(at.env, now.text, readable),
     envOnceFormed: textFile(at.env, env('existing').text, readable),

@@ -33,6 +33,7 @@ export function describeDifferences(running: ObservedProcess, member: DesiredMem
       if (name === replacedBinary) return 'its binary was replaced after it was started'
       if (name === 'DEPLOYED_UNIT') return 'it was started with other settings of its unit'
       if (name === 'DEPLOYED_TRUST') return 'it trusts the previous CA bundle'
+      if (name === 'DEPLOYED_TOKEN_KEY') return 'it does not use the present key for login tokens'
       const [now, desired] = [running.environment[name], member.environment[name]]
       if (now === undefined) return `it runs without ${name}=${desired}`
       return desired === undefined

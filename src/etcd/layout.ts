@@ -19,6 +19,8 @@ export interface Layout {
   peerKey: string
   clientCrl: string
   peerCrl: string
+  /** With it, members sign the tokens of logins with a password. */
+  tokenKey: string
   adminDir: string
   adminCa: string
   adminCert: string
@@ -98,6 +100,7 @@ export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
     peerKey: `${tls}/peer.key`,
     clientCrl: `${tls}/client.crl`,
     peerCrl: `${tls}/peer.crl`,
+    tokenKey: `${tls}/token.key`,
     adminDir: admin,
     adminCa: `${admin}/ca.crt`,
     adminCert: `${admin}/admin.crt`,

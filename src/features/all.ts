@@ -1,6 +1,7 @@
 import type { Feature } from '../session/feature.ts'
 import { addresses } from './addresses/feature.ts'
 import { adoption } from './adoption/feature.ts'
+import { auth } from './auth/feature.ts'
 import { backups } from './backups/feature.ts'
 import { certificates } from './certificates/feature.ts'
 import { check } from './check/feature.ts'
@@ -22,6 +23,7 @@ export const allFeatures: readonly Feature[] = [
   upgrade,
   addresses,
   certificates,
+  auth,
   clients,
   backups,
   recovery,

@@ -1,27 +1,9 @@
 import { nearest } from '../base/nearest.ts'
 import { quoted } from './address.ts'
+import { accesses, root } from './auth-names.ts'
 import type { AuthOptions, Inventory } from './define.ts'
 import { pathText, type InventoryProblem } from './describe.ts'
 import type { Partly } from './partly.ts'
-
-/** The name of etcd's own user and role, which may do everything. */
-export const root = 'root'
-
-export const accesses = ['read', 'write', 'readWrite'] as const
-
-/** Checks the name of a user or role. It may be any common name of a certificate, such as `system:apiserver`. */
-export function authNameProblem(name: string): string | undefined {
-  if (name === '') return 'is empty'
-  if (name.length > 256) return `a name has at most 256 characters, this one has ${name.length}`
-  if (name === '__proto__') return `${quoted(name)} cannot be a name`
-  if (/\p{Cc}/u.test(name)) return 'contains control characters'
-  return name.trim() === name ? undefined : `${quoted(name)} begins or ends with a space`
-}
-
-export function keyProblem(key: string): string | undefined {
-  if (key.length > 4096) return `a key has at most 4096 characters here, this one has ${key.length}`
-  return /\p{Cc}/u.test(key) || !key.isWellFormed() ? 'contains control characters' : undefined
-}
 
 /** Checks that users and roles fit each other, and that etcd-deploy can log in. */
 export function authProblems(inventory: Partly<Inventory>): InventoryProblem[] {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { Settings } from '../etcd/settings/settings.ts'
 import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './address.ts'
-import { authNameProblem, keyProblem } from './auth-rules.ts'
+import { authNameProblem, keyProblem } from './auth-names.ts'
 import { intervalS, timeoutProblem } from './duration.ts'
 import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'
 import { jumpProblem } from './jump-text.ts'

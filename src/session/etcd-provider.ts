@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 
 import type { HostReading, Probe, Preparation, Provider } from '../engine/playbook.ts'
 import type { Problem } from '../engine/problem.ts'
+import { needsPassword } from '../etcd/login/layout.ts'
 import { guard } from '../preflight/quorum/restart.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName, Node } from '../inventory/model.ts'
@@ -19,6 +20,7 @@ import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
 import type { Session } from './session.ts'
 import { clusterProblems, isNarrowedUp, withoutRemoved } from './cluster-problems.ts'
 import { fittingFormation } from './fitting-formation.ts'
+import { additionsOfFeatures } from './inside-etcd.ts'
 import type { StageTarget, DesiredState, EtcdChange } from '../desired/state.ts'
 import { desiredMembers } from '../desired/build-members.ts'
 import { expiredCaProblems, validityProblems } from '../preflight/certificate-validity.ts'
@@ -148,6 +150,8 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     const ready = mayWrite ? await this.#pki.write(store, observed, formation, cluster) : store
     this.#ready = ready
     if (binaries === 'not-at-hand' && purpose === 'compare') return undefined
+    const isRestore = restores !== undefined
+    const additions = await additionsOfFeatures({ cluster, store: ready, formation, observed, mayWrite, isRestore })
     const restartTogether = this.#options.restartsTogether?.(target) ?? false
     return {
       cluster,
@@ -157,6 +161,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       joins,
       restores,
       leaves: leaves && { name: leaves.name, id: leaves.id, ...(leaves.node?.paths && { paths: leaves.node.paths }) },
+      ...(await this.#options.login?.(observed)),
       restartTogether,
       ...(restartTogether && { together: true as const }),
       members: desiredMembers({
@@ -168,6 +173,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
         due: mayWrite ? [] : due,
         brought: binaries === 'not-at-hand' ? undefined : binaries,
         secrets: await this.#secrets(),
+        additions,
       }),
     }
   }
@@ -215,6 +221,10 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
     may: on === undefined ? 'form' : 'change',
     recorded: await session.state.record.read(),
     reveal: session.reveal,
+    login:
+      needsPassword(cluster) && change.may !== 'restart'
+        ? (await import('./login/desired-login.ts')).desiredLogin(session, { isRestore: change.restores !== undefined })
+        : undefined,
     ...change,
   }
   const provider = new EtcdProvider(options, session.state)

@@ -5,6 +5,7 @@ import { useFeatureFiles, type FeatureFiles } from '../etcd/feature-files.ts'
 import { declareOperations, type OperationTraits } from '../engine/operation-traits.ts'
 import type { StatusSection } from './status-section.ts'
 import type { AfterRun } from './after-run.ts'
+import type { InsideEtcd } from './inside-etcd.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { ObservedState } from '../observe/state.ts'
@@ -27,6 +28,8 @@ export interface Feature {
   status?(): Promise<readonly StatusSection[]>
   /** Loads its work on other machines. Returns undefined if this cluster needs none. */
   afterRun?(cluster: Cluster): Promise<AfterRun | undefined>
+  /** Loads its work on what etcd stores itself. Returns undefined if this cluster needs none. */
+  insideEtcd?(cluster: Cluster): Promise<InsideEtcd | undefined>
 }
 
 export interface OperationKind extends OperationTraits {

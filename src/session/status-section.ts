@@ -13,7 +13,7 @@ import type { MachineContext } from './machines.ts'
  */
 export interface StatusSection<Json = object, Found = unknown> {
   /** Reads the hosts of the members, in parallel with the last requests of `status`. */
-  read?(context: ObserveContext, pki: PkiStore | undefined): Promise<Found>
+  read?(context: ObserveContext, pki: PkiStore | undefined, observed: ObservedState): Promise<Found>
   /** Reads other machines, from the start of `status`. This needs logins, so `--watch` repeats it only once a minute. */
   readMachines?(context: MachineContext): Promise<Found>
   evaluate(facts: StatusFacts, found: Found | undefined): { json: Json; warnings?: StatusWarning[] }

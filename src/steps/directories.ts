@@ -45,7 +45,7 @@ function directoriesOf(cluster: HostCluster, { systemd, found }: ReachedHost): D
   return [
     { path: paths.bin, mode: 0o755, ...root },
     { path: paths.config, mode: 0o750, owner: 'root', group: service.group },
-    ...(secured ? [{ path: at.tlsDir, mode: 0o750, owner: 'root', group: service.group }] : []),
+    ...(secured || cluster.auth ? [{ path: at.tlsDir, mode: 0o750, owner: 'root', group: service.group }] : []),
     ...(secured ? [{ path: at.adminDir, mode: 0o750, owner: 'root', group: service.adminGroup }] : []),
     // etcd 3.4.10 refuses any other mode, and later ones warn.
     // The previous tool of a member still needs its data as it is.

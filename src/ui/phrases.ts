@@ -11,6 +11,7 @@ export function asksForChanges(command: string): boolean {
     'check',
     'certs list',
     'member list',
+    'auth list',
     'backup list',
     'backup fetch',
     'backup now',

@@ -6,6 +6,7 @@ import { hostOutput } from '../lab/lab.ts'
 import { archivedData, type FaultCluster } from './fault-cluster.ts'
 
 const locks = '/run/etcd-deploy'
+const tokenKey = '/etc/etcd/tls/token.key -rw------- etcd:etcd'
 
 interface Hash {
   HashKV: { hash: number }
@@ -34,6 +35,7 @@ export async function expectIntact(
     const other = difference(expected, now).filter(
       (line) =>
         !(line.startsWith('+ ') && archivedData.test(line.slice(2))) &&
+        !(cluster.site.inventory.auth !== undefined && line === `+ ${tokenKey}`) &&
         !(isWithoutLocks && line.startsWith(`- ${locks}`)),
     )
     expect(other, `${at}: what is on ${host}: ${other.join('; ')}`).toEqual([])

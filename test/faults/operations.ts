@@ -1,6 +1,7 @@
 import type { Operation } from './operation.ts'
 import { addressOperations } from './operations/addresses.ts'
 import { adoptOperations } from './operations/adopt.ts'
+import { authOperations } from './operations/auth.ts'
 import { backupOperations } from './operations/backups.ts'
 import { certificateOperations } from './operations/certificates.ts'
 import { checkOperations } from './operations/check.ts'
@@ -13,6 +14,7 @@ import { upgradeOperations } from './operations/upgrade.ts'
 export const operations: readonly Operation[] = [
   ...runningOperations,
   ...certificateOperations,
+  ...authOperations,
   ...addressOperations,
   ...memberOperations,
   ...maintenanceOperations,

@@ -133,6 +133,16 @@ test('one survivor is recovered, and admits only members at its peer port', asyn
   await expectData(['node1'])
 })
 
+test('authentication is turned on, gets a new key, and is turned off', async () => {
+  const { node1 = {} } = site.inventory.nodes
+  site.edit({ version: '3.7.3', nodes: { node1 }, auth: { roles: { viewer: { read: ['/app/'] } } } })
+  await run('auth enable', ['--yes', '--allow-downtime'])
+  expect(await run('auth list')).toMatch(/authentication is on[^]*viewer +read \/app\//)
+  await run('auth rotate-key', ['--yes', '--allow-downtime'])
+  await run('auth disable', ['--yes'])
+  await expectData(['node1'])
+})
+
 test('a CA is imported, and down ends the cluster and keeps its data', async () => {
   await importNextCa(site)
   used.add('certs import-ca')

@@ -25,6 +25,8 @@ export interface EnvContext {
   before?: string | undefined
   /** The CA bundles. etcd reads them only when it starts, so a change requires a restart. */
   trust: readonly string[]
+  /** The variables that features add. */
+  added?: Readonly<Record<string, string>>
 }
 
 /** Sets all flags as variables, and none on the command line: from 3.4 on, etcd does not start if a flag is set in both ways. */
@@ -41,6 +43,7 @@ export function memberEnv(cluster: HostCluster, node: Node, context: EnvContext)
     ...defaultSettings(cluster, context.architecture),
     ...Object.fromEntries(Object.entries(node.settings).map(([flag, value]) => [envName(flag), value] as const)),
     ...threads(cluster),
+    ...context.added,
     // etcd does not read these variables. They show with which unit and which CA bundles the process was started.
     DEPLOYED_UNIT: context.deployedUnit ?? '',
     [unitChecksum]: checksumOf(context.unit),

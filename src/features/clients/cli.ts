@@ -22,6 +22,10 @@ export function addEndpoints(root: Command, end: (code: ExitCode) => void): void
       '--client <name>',
       'client certificate to use (default: for etcdctl the one of the admin, for others the one named like the program, or the only one)',
     )
+    .option(
+      '--user <name>',
+      'user with a password from auth.users (default: the one named like the client or the program)',
+    )
     .option('--dir <dir>', 'directory of ca.crt, NAME.crt and NAME.key on the machine of the client')
     .option('--listen <address>', 'for haproxy: its address, with an optional port (default: 127.0.0.1:2379)')
     .option('--domain <domain>', 'for dns: the domain of the SRV records (default: the only DNS name in tls.sans)')

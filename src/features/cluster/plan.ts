@@ -1,7 +1,9 @@
 import { exitCode, type ExitCode } from '../../base/errors.ts'
+import type { Wave } from '../../engine/plan.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { memberRemarks } from '../../preflight/remarks.ts'
 import { openProvider } from '../../session/etcd-provider.ts'
+import { insideEtcd } from '../../session/inside-etcd.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { answerPlan, planWaves } from './plan-waves.ts'
 import { withSession } from '../../session/session.ts'
@@ -17,7 +19,9 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     refuse(session, memberRemarks(session.cluster, observed, after))
     refuse(session, await adviceOfFeatures(session))
     const inPki = await provider.toBeMade(observed)
-    const all = [...waves, ...(await planAfterRun(session, options, provider.dueClients(observed)))]
+    const all: Wave<unknown>[] = [...waves]
+    for (const part of await insideEtcd(session)) all.push(...(await part.plan(session, options, observed)))
+    all.push(...(await planAfterRun(session, options, provider.dueClients(observed))))
     await answerPlan(session, options, { inPki, waves: all })
     return all.length + inPki.length > 0 && options.detailedExitcode === true ? exitCode.differs : exitCode.done
   })

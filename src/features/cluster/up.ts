@@ -3,6 +3,7 @@ import { isClientRevoked } from '../../desired/revoked-clients.ts'
 import { warnOfV2Keys } from '../../observe/v2-keys.ts'
 import { leafPath } from '../../pki/files.ts'
 import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
+import { insideEtcd } from '../../session/inside-etcd.ts'
 import { namedInventory, type ChangeOptions } from '../../session/options.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession } from '../../session/session.ts'
@@ -14,7 +15,16 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'up' }, options, async (session) => {
     const { default: playbook } = await import('../../../playbooks/up.ts')
     const gone = await forgetStopped(session)
+    const inside = await insideEtcd(session)
+    for (const part of inside) await part.check(session)
     const { observed } = await runStages(session, playbook.stages, options)
+    try {
+      for (const part of inside) await part.apply(session, options, observed)
+    } catch (error) {
+      // The members have their new certificates, so the clients must get theirs nevertheless.
+      if (!session.signal.aborted) await afterRun(session, options, 'nothing')
+      throw error
+    }
     const { cluster, emit } = session
     reportEndpoints(emit, cluster)
     const command = `etcd-deploy endpoints --for etcdctl${namedInventory(options)}`

@@ -2,6 +2,7 @@ import type { ClientCertificateStatus, DeliveryStatus } from '../clients/api.ts'
 import type { AlarmStatus, ClusterAlarm } from '../../observe/cluster-alarms.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 import type { CertificateStatus } from '../../observe/member-certificates.ts'
+import type { AuthStatus } from '../auth/api.ts'
 import type { BackupsStatus } from '../backups/api.ts'
 import type { CertificateDue } from '../certificates/api.ts'
 
@@ -42,6 +43,8 @@ export interface ClusterStatus {
   clientCertificates?: ClientCertificateStatus[]
   /** Null if the inventory sets no `backup`, or if no host could be read. */
   backups: BackupsStatus | null
+  /** Users and roles. Absent if the inventory has no `auth`. */
+  auth?: AuthStatus
   warnings: {
     /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
     code?: string | undefined
@@ -58,7 +61,10 @@ export interface ClusterStatus {
 }
 
 /** The keys that the sections of features add. */
-export type SectionsJson = Pick<ClusterStatus, 'certificatesDue' | 'deliveries' | 'clientCertificates' | 'backups'>
+export type SectionsJson = Pick<
+  ClusterStatus,
+  'certificatesDue' | 'deliveries' | 'clientCertificates' | 'backups' | 'auth'
+>
 
 export interface QuorumStatus {
   voters: number

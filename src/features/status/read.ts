@@ -76,7 +76,7 @@ export async function readStatus(
     ask(context, observed, ended),
     readJournals(context, observed),
     readRejectedSources(context, observed, wire),
-    readSections(context, pki),
+    readSections(context, pki, observed),
     // In parallel with `ask`, because both may wait for the same unreachable hosts.
     reveal === undefined ? undefined : observeEnded({ cluster, signal, reveal }, ended),
     notConverted(observed) ??

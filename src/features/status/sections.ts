@@ -1,4 +1,5 @@
 import type { ObserveContext } from '../../observe/hosts.ts'
+import type { ObservedState } from '../../observe/state.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { features } from '../../session/feature.ts'
 import type { MachineContext } from '../../session/machines.ts'
@@ -11,8 +12,12 @@ export async function loadSections(): Promise<StatusSection[]> {
   return (await Promise.all(features().map(async (feature) => (await feature.status?.()) ?? []))).flat()
 }
 
-export function readSections(context: ObserveContext, pki: PkiStore | undefined): Promise<SectionReadings> {
-  return readEach((section) => section.read?.(context, pki))
+export function readSections(
+  context: ObserveContext,
+  pki: PkiStore | undefined,
+  observed: ObservedState,
+): Promise<SectionReadings> {
+  return readEach((section) => section.read?.(context, pki, observed))
 }
 
 export function readMachines(context: MachineContext): Promise<SectionReadings> {

@@ -26,6 +26,17 @@ export async function checkAuth(
   const script = { text: asNobody, args: memberAccess(cluster, node) }
   const output = await outputOf(context, node.name, script, 'check whether authentication is enabled')
   if (output === 'allowed\n') return []
+  const command = cluster.auth === undefined ? 'etcdctl' : 'etcd-deploy'
+  if (output === 'allowed, with root\n') {
+    const message = 'etcd has users, but its authentication is off, and stays off after the upgrade'
+    context.emit({
+      type: 'warning',
+      code: 'auth-off',
+      message,
+      next: [`turn it on afterwards: ${command} auth enable`],
+    })
+    return []
+  }
   if (output !== 'refused\n')
     return refusalOn(node.name, {
       message: `it is unknown whether authentication is enabled, with which etcd cannot be upgraded from ${from} to ${to}`,
@@ -37,8 +48,8 @@ export async function checkAuth(
     message: `etcd cannot be upgraded from ${from} to ${to} with authentication enabled`,
     tried: 'read as an unknown user',
     next: [
-      'disable it for the time of the upgrade, as the etcd user root: etcdctl auth disable',
-      'then run this command again, and afterwards: etcdctl auth enable',
+      `disable it for the time of the upgrade, as the etcd user root: ${command} auth disable`,
+      `then run this command again, and afterwards: ${command} auth enable`,
     ],
   })
 }

@@ -41,6 +41,7 @@ function hashedFiles(cluster: Cluster): string[] {
     ...featurePaths(cluster, 'secret'),
     at.serverKey,
     at.peerKey,
+    ...(cluster.auth === undefined ? [] : [at.tokenKey]),
     at.clientCrl,
     at.peerCrl,
     at.adminCa,

@@ -9,6 +9,8 @@ export interface Advisory {
   since?: string
   /** The first fixed release of each minor version, in rising order. Older minor versions count as affected, newer ones as fixed. */
   fixed: readonly string[]
+  /** With it, a user can do more than its roles allow. */
+  bypassesRoles?: true
 }
 
 /** The known bugs of a release, each with the nearest release that fixes it. */
@@ -49,16 +51,28 @@ const advisories: readonly Advisory[] = [
     fixed: ['3.4.38', '3.5.23', '3.6.5'],
   },
   { id: 'CVE-2021-28235', text: 'the passwords of users can leak through debug output', fixed: ['3.4.25', '3.5.8'] },
-  { id: 'CVE-2026-33413', text: 'several APIs do not check permissions', fixed: ['3.4.42', '3.5.28', '3.6.9'] },
-  { id: 'CVE-2026-33343', text: 'nested transactions bypass permissions', fixed: ['3.4.42', '3.5.28', '3.6.9'] },
+  {
+    id: 'CVE-2026-33413',
+    text: 'several APIs do not check permissions',
+    bypassesRoles: true,
+    fixed: ['3.4.42', '3.5.28', '3.6.9'],
+  },
+  {
+    id: 'CVE-2026-33343',
+    text: 'nested transactions bypass permissions',
+    bypassesRoles: true,
+    fixed: ['3.4.42', '3.5.28', '3.6.9'],
+  },
   {
     id: 'etcd-io/etcd#21681',
     text: 'a put in a transaction can read a value without permission',
+    bypassesRoles: true,
     fixed: ['3.4.44', '3.5.30', '3.6.11'],
   },
   {
     id: 'GHSA-xg4h-6gfc-h4m8',
     text: 'a user who may read one key can watch all keys after it',
+    bypassesRoles: true,
     fixed: ['3.5.33', '3.6.14', '3.7.1'],
   },
   { id: 'GHSA-6vch-q96h-7gc3', text: 'unfinished TLS handshakes never time out', fixed: ['3.5.33', '3.6.14', '3.7.1'] },

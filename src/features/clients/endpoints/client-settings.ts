@@ -8,7 +8,13 @@ export interface ClientAccess {
   /** Present if the members require client certificates. */
   certFile?: string
   keyFile?: string
+  /** With `--for`, if the inventory has `auth`: the user as whom the program logs in. */
+  user?: string
+  /** Present if the login needs a password. It is only a placeholder. */
+  password?: string
 }
+
+export const passwordPlaceholder = 'PASSWORD'
 
 /** The programs that have their own output format. */
 export const programs = [
@@ -31,7 +37,8 @@ export function clientSettings(
   version: string,
   sni?: string,
 ): string {
-  const { endpoints, ...files } = access
+  const { endpoints, user, password, ...files } = access
+  const username = password === undefined ? undefined : (user ?? 'USER')
   const all = endpoints.join(',')
   const { caFile, certFile, keyFile } = files
   const hosts = endpoints.map((url) => url.replace(/^https?:\/\//, ''))
@@ -41,10 +48,14 @@ export function clientSettings(
       // Up to 3.3, etcdctl uses API version 2 by default.
       const api = version.startsWith('3.3.') ? [['ETCDCTL_API', '3'] as const] : []
       const named = fields({ caFile: 'ETCDCTL_CACERT', certFile: 'ETCDCTL_CERT', keyFile: 'ETCDCTL_KEY' }, files)
-      return lines(
-        [...api, ['ETCDCTL_ENDPOINTS', all], ...named],
+      const login = username === undefined ? [] : [['ETCDCTL_USER', username] as const]
+      const exported = lines(
+        [...api, ['ETCDCTL_ENDPOINTS', all], ...named, ...login],
         ([name, value]) => `export ${name}=${quoteIfNeeded(value)}`,
       )
+      // As a comment, so that `eval` of this output sets no wrong password.
+      const asks = `# etcdctl asks for the password, unless you set it: export ETCDCTL_PASSWORD=${password}\n`
+      return username === undefined ? exported : exported + asks
     }
     case 'kube-apiserver': {
       const named = fields({ caFile: 'etcd-cafile', certFile: 'etcd-certfile', keyFile: 'etcd-keyfile' }, files)
@@ -60,20 +71,29 @@ export function clientSettings(
     }
     case 'patroni':
       return yaml({
-        etcd3: { hosts, protocol: hasTls ? 'https' : 'http', cacert: caFile, cert: certFile, key: keyFile },
+        etcd3: {
+          hosts,
+          protocol: hasTls ? 'https' : 'http',
+          cacert: caFile,
+          cert: certFile,
+          key: keyFile,
+          username,
+          password,
+        },
       })
     case 'apisix': {
       const tls = hasTls ? { cert: certFile, key: keyFile, verify: 'true', sni } : undefined
       return yaml({
         apisix: hasTls ? { ssl: { ssl_trusted_certificate: caFile } } : undefined,
-        deployment: { etcd: { host: endpoints, prefix: '/apisix', tls } },
+        deployment: { etcd: { host: endpoints, prefix: '/apisix', user: username, password, tls } },
       })
     }
     case 'milvus': {
       // Milvus demands TLS 1.3 by default, which older releases of etcd lack and `tls-max-version` can turn off.
       const tlsMinVersion = hasTls ? '1.2' : undefined
       const ssl = { enabled: String(hasTls), tlsCert: certFile, tlsKey: keyFile, tlsCACert: caFile, tlsMinVersion }
-      return yaml({ etcd: { endpoints: hosts.join(','), rootPath: 'by-dev', ssl } })
+      const auth = username === undefined ? undefined : { enabled: 'true', userName: username, password }
+      return yaml({ etcd: { endpoints: hosts.join(','), rootPath: 'by-dev', ssl, auth } })
     }
   }
 }
@@ -95,7 +115,7 @@ function yaml(mapping: Mapping, indent = ''): string {
   return entries.join('')
 }
 
-type Files = Omit<ClientAccess, 'endpoints'>
+type Files = Pick<ClientAccess, 'caFile' | 'certFile' | 'keyFile'>
 type Field = readonly [name: string, value: string]
 
 /** Lists the files that exist, in this order. */

@@ -6,6 +6,7 @@ import { atLeast } from '../../../etcd/releases/versions.ts'
 import { nodeEntry } from '../../../inventory/source/node-entry.ts'
 import { needStore, withLocalSession, type LocalSession } from '../../../session/local-session.ts'
 import { clientSettings, type ClientAccess, type Program } from './client-settings.ts'
+import { accessOf, loginFor, loginNotes } from './login.ts'
 import { dnsRecords } from './dns-records.ts'
 import { checksClientPort, haproxyConfig, listenPlace, listenWarnings } from './haproxy.ts'
 import { commonServerNames, sniOf } from './server-names.ts'
@@ -21,6 +22,7 @@ import { newestOf } from '../../../pki/client-files.ts'
 export interface EndpointsOptions extends CommonOptions {
   for?: Program
   client?: string
+  user?: string
   dir?: string
   listen?: string
   domain?: string
@@ -40,7 +42,8 @@ export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
     refuseUnfitOptions(options)
     const urls = cluster.nodes.flatMap((node) => clientUrls(cluster, node))
     const { client, files, dir } = filesFor(session, options)
-    const access = { endpoints: urls, ...files }
+    const login = loginFor(session, options, client)
+    const access = { endpoints: urls, ...files, ...accessOf(login) }
     const json: EndpointsJson = { v: 1, type: 'endpoints', ...access }
     if (options.json === true) process.stdout.write(`${JSON.stringify(json)}\n`)
     else if (options.for === undefined) process.stdout.write(`${urls.join(',')}\n`)
@@ -49,6 +52,7 @@ export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
       session.printNote(
         `kubeadm 1.34 and later needs etcd ${leastForKubeadm} or later, and this cluster has ${cluster.version}: see etcd-deploy upgrade --help`,
       )
+    for (const note of loginNotes(login, options)) session.printNote(note)
     warnOfMissing(session)
     const isDelivered = cluster.deliveries?.some((each) => each.client === client && each.directory === dir) === true
     if (client !== undefined && dir !== undefined && !isDelivered)
@@ -157,7 +161,9 @@ function filesInPki({ tls }: Cluster, store: PkiStore, requested: string | undef
 }
 
 function trustedCa({ trusted, authorities, folder }: PkiStore): string {
-  const [only, ...others] = authorities.filter(({ generation }) => trusted.includes(generation))
+  const [only, ...others] = authorities.filter(
+    ({ generation, kinds }) => trusted.includes(generation) && kinds === undefined,
+  )
   if (only !== undefined && others.length === 0) return join(folder, String(only.revision), 'ca.crt')
   throw new DeployError({
     message: 'clients must trust two CAs during a CA rotation, and pki/ has no file with both',

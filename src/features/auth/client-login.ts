@@ -1,0 +1,115 @@
+import { logsInByCertificate } from '../../etcd/login/layout.ts'
+import { isSince } from '../../etcd/settings/flags.ts'
+import { root } from '../../inventory/auth-names.ts'
+import type { Auth, Cluster } from '../../inventory/model.ts'
+import { coversPrefix, permissionsOf } from './users/permissions.ts'
+
+/** How a client program logs in, according to the inventory. */
+export interface ClientLogin {
+  /** Absent if the inventory has no user for it. */
+  user?: string
+  /** False: the common name of its certificate is the login. */
+  hasPassword: boolean
+  /** What the program needs and the inventory lacks. */
+  lacks: string[]
+}
+
+interface Client {
+  program: string
+  /** The name and the common name of its certificate, if it has one. */
+  name: string | undefined
+  cn: string | undefined
+  /** The user that the command line names. */
+  user: string | undefined
+}
+
+interface Needs {
+  /** `gateway`: only a password, and only with a certificate without a common name. */
+  login: 'certificate' | 'gateway' | 'either'
+  /** Where it keeps its keys by default. */
+  prefix?: string
+  compacts?: true
+}
+
+const kubernetes: Needs = { login: 'certificate', prefix: '/registry/', compacts: true }
+
+const programs: Partial<Record<string, Needs>> = {
+  etcdctl: { login: 'either' },
+  'kube-apiserver': kubernetes,
+  kubeadm: kubernetes,
+  k3s: kubernetes,
+  patroni: { login: 'gateway', prefix: '/service/' },
+  apisix: { login: 'gateway', prefix: '/apisix/' },
+  milvus: { login: 'either', prefix: 'by-dev/' },
+}
+
+/** Returns undefined if the inventory has no `auth`, or if the program uses no keys. */
+export function clientLogin(cluster: Cluster, client: Client): ClientLogin | undefined {
+  const { auth } = cluster
+  const { program, name } = client
+  const needs = programs[program]
+  if (auth === undefined || needs === undefined) return undefined
+  const cn = logsInByCertificate(cluster) ? client.cn : undefined
+  const byCertificate =
+    needs.login === 'certificate' || (needs.login === 'either' && cn !== undefined && client.user === undefined)
+  if (byCertificate) {
+    if (cn === undefined) return { hasPassword: false, lacks: [noCertificateLogin(cluster, program)] }
+    return { user: cn, hasPassword: false, lacks: rightsLacking(cluster, auth, program, needs, cn) }
+  }
+  const user = client.user ?? userWithPassword(auth, client)
+  const lacks = [
+    ...(needs.login === 'gateway' && cn !== undefined
+      ? [
+          `etcd rejects the password of ${program} with a certificate that has a common name: set tls.clients.${name}.cn to false`,
+        ]
+      : []),
+    ...(user === undefined || !hasPassword(auth, user)
+      ? [
+          `${program} needs a user with a password: add one to auth.users${user === undefined ? ', or name it with --user' : `, or give ${user} one`}`,
+        ]
+      : rightsLacking(cluster, auth, program, needs, user)),
+  ]
+  return { ...(user !== undefined && { user }), hasPassword: true, lacks }
+}
+
+function userWithPassword(auth: Auth, { program, name }: Client): string | undefined {
+  const named = [name, program].find((each) => each !== undefined && Object.hasOwn(auth.users, each))
+  if (named !== undefined || program === 'etcdctl') return named ?? root
+  const [only, ...others] = Object.keys(auth.users).filter((user) => hasPassword(auth, user))
+  return others.length === 0 ? only : undefined
+}
+
+function hasPassword(auth: Auth, user: string): boolean {
+  return (user === root ? auth.root : auth.users[user])?.password !== undefined
+}
+
+function noCertificateLogin(cluster: Cluster, program: string): string {
+  const needed = logsInByCertificate(cluster) ? 'a common name' : "tls.mode 'mutual' and tls.clientCertAuth"
+  return `${program} can log in only by its certificate, which needs ${needed}`
+}
+
+function rightsLacking({ version }: Cluster, auth: Auth, program: string, needs: Needs, user: string): string[] {
+  if (user === root) return []
+  const roles = Object.hasOwn(auth.users, user) ? auth.users[user]?.roles : undefined
+  const { prefix, compacts } = needs
+  if (roles === undefined)
+    return [`${program} logs in as ${user}: add this user to auth.users${compacts ? ", with roles: ['root']" : ''}`]
+  if (roles.includes(root)) return []
+  if (compacts) {
+    const when = isSince(onlyRootCompacts, version) ? '' : ` in etcd ${onlyRootCompacts.join(', ')} and later`
+    return [
+      `${program} cannot compact the history without the role root${when}, so the database fills up: add 'root' to the roles of ${user}`,
+    ]
+  }
+  if (prefix === undefined) return []
+  const granted = roles.flatMap((role) => permissionsOf(auth.roles[role] ?? {}))
+  // Patroni needs only the keys of its own cluster, below the prefix.
+  const may = (denied: 'read' | 'write'): boolean =>
+    granted.some(
+      (each) => each.access !== denied && (coversPrefix(each, prefix) || each.key.toString().startsWith(prefix)),
+    )
+  if (may('read') && may('write')) return []
+  return [`${program} keeps its keys in ${prefix} by default, but no role of ${user} has readWrite for them`]
+}
+
+const onlyRootCompacts = ['3.4.42', '3.5.28', '3.6.9']

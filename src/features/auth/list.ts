@@ -1,0 +1,82 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { root } from '../../inventory/auth-names.ts'
+import type { RoleOptions } from '../../inventory/define.ts'
+import type { Auth } from '../../inventory/model.ts'
+import { observeMembers } from '../../session/found/observe-members.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { withSession } from '../../session/session.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { table } from '../../ui/table.ts'
+import { driftOf, type AuthDrift } from './status/drift.ts'
+import { compareWithoutAsking } from './status/read.ts'
+import { driftLines } from './status/text.ts'
+import { roleOptionsOf } from './users/inventory-value.ts'
+import { merged, permissionText } from './users/permissions.ts'
+import { needMemberForAuth, readAuthOn, type FoundAuth } from './users/read.ts'
+
+/** The output of `auth list --json`: what etcd has, and how the inventory differs if it has `auth`. */
+export interface AuthJson extends AuthDrift {
+  v: 1
+  type: 'auth'
+  enabled: boolean
+  /** `login` is that of the inventory. etcd does not show whether a user has a password. */
+  users: { name: string; login: 'password' | 'certificate' | null; roles: string[] }[]
+  /** Without the role root, which may do everything. */
+  roles: ({ name: string } & RoleOptions)[]
+}
+
+/** Returns exit code 4 if etcd differs from an inventory with `auth`. */
+export function authList(options: CommonOptions): Promise<ExitCode> {
+  return withSession({ command: 'auth list', stdout: 'answer' }, options, async (session) => {
+    const { cluster, observed } = await observeMembers(session)
+    const { auth } = cluster
+    const found = await readAuthOn({ ...session, cluster }, needMemberForAuth(cluster, observed))
+    const drift =
+      auth === undefined
+        ? { differences: [], notChecked: [] }
+        : driftOf(await compareWithoutAsking(auth, found, await session.state.openPki()))
+    const json: AuthJson = {
+      v: 1,
+      type: 'auth',
+      enabled: found.isOn,
+      users: [...found.users].map(([name, roles]) => ({ name, login: loginOf(auth, name), roles: [...roles] })),
+      roles: [...found.roles].flatMap(([name, all]) => (name === root ? [] : { name, ...roleOptionsOf(all) })),
+      ...drift,
+    }
+    session.answer(`${options.json === true ? JSON.stringify(json) : await textOf(json, found)}\n`)
+    return auth !== undefined && (!found.isOn || drift.differences.length > 0) ? exitCode.differs : exitCode.done
+  })
+}
+
+function loginOf(auth: Auth | undefined, name: string): AuthJson['users'][number]['login'] {
+  if (auth === undefined) return null
+  if (name === root) return auth.root === undefined ? 'certificate' : 'password'
+  if (!Object.hasOwn(auth.users, name)) return null
+  return auth.users[name]?.password === undefined ? 'certificate' : 'password'
+}
+
+async function textOf(json: AuthJson, { roles }: FoundAuth): Promise<string> {
+  const colors = await colorsOf('stdout')
+  const mayOf = (role: string): string[] => {
+    const all = role === root ? ['everything'] : merged(roles.get(role) ?? []).map(permissionText)
+    return all.length === 0 ? ['use no key'] : all
+  }
+  const roleRows = (role: string): string[][] => mayOf(role).map((may, index) => [index === 0 ? role : '', may])
+  const unused = json.roles.filter(({ name }) => !json.users.some((user) => user.roles.includes(name)))
+  const rows = [
+    ...json.users.flatMap(({ name, login, roles: granted }) =>
+      (granted.length === 0 ? [['-', 'use no key']] : granted.flatMap(roleRows)).map((row, index) =>
+        index === 0 ? [name, login ?? '?', ...row] : ['', '', ...row],
+      ),
+    ),
+    ...unused.flatMap(({ name }) => roleRows(name).map((row, index) => [index === 0 ? '-' : '', '', ...row])),
+  ]
+  const columns = ['USER', 'LOGIN', 'ROLE', 'MAY'].map((title) => ({ title }))
+  const width = process.stdout.isTTY ? { maxWidth: process.stdout.columns } : {}
+  const blocks = [
+    json.enabled ? 'authentication is on' : colors.yellow('authentication is off: every client may do everything'),
+    rows.length === 0 ? 'etcd has no users or roles' : table(columns, rows, { colors, ...width }),
+    driftLines(json, colors).join('\n'),
+  ]
+  return blocks.filter((block) => block !== '').join('\n\n')
+}

@@ -1,0 +1,50 @@
+import { refusedError, usageError } from '../../base/errors.ts'
+import type { Auth } from '../../inventory/model.ts'
+import { observeHosts } from '../../observe/hosts.ts'
+import { hostsOf } from '../../observe/new-nodes.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import type { ChangeOptions } from '../../session/options.ts'
+import { refuseMismatch } from '../../session/preflight-run.ts'
+import { runStages } from '../../session/run-stages.ts'
+import type { Session } from '../../session/session.ts'
+import { withLocks } from '../../session/with-locks.ts'
+import { withoutNewNodes } from '../../session/without-new-nodes.ts'
+import { clusterToken } from './new-cluster.ts'
+import { makeTokenKey } from './tokens/token-key.ts'
+
+/** A running cluster with `auth` in its inventory, without the nodes that are no members yet. */
+export interface Members {
+  session: Session
+  observed: ObservedState
+  auth: Auth
+  store: PkiStore
+  /** The cluster token. */
+  token: string
+}
+
+export async function openMembers(whole: Session): Promise<Members> {
+  const { auth, name, pki } = whole.cluster
+  if (auth === undefined)
+    throw usageError('the inventory has no auth', 'declare the users and roles first: docs/auth.md shows how')
+  const all = await observeHosts(whole)
+  const session = withoutNewNodes(whole, all)
+  const observed = hostsOf(session.cluster, all)
+  const store = await session.state.openPki()
+  const token = clusterToken(store, observed)
+  if (store !== undefined && token !== undefined) return { session, observed, auth, store, token }
+  // The checks of every run know best why there is no cluster, or no pki/.
+  await refuseMismatch(session, observed)
+  throw refusedError({ message: `${pki.dir} has no record of the cluster ${name}`, next: 'run: etcd-deploy up' })
+}
+
+/** Restarts the members that do not run with the key and the settings in `pki/`, one at a time. */
+export async function restartWithKey(
+  { session, observed, store, token }: Members,
+  options: ChangeOptions,
+  key: 'new key' | 'same key',
+): Promise<ObservedState> {
+  if (key === 'new key') await withLocks(session, () => makeTokenKey(session.cluster, store, token, observed))
+  const { default: playbook } = await import('../../../playbooks/auth.ts')
+  return (await runStages(session, playbook.stages, options, { may: 'change' })).observed
+}

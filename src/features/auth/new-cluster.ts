@@ -1,0 +1,27 @@
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import type { Preparing } from '../../session/inside-etcd.ts'
+import { storedState } from './stored.ts'
+
+/** Records a bootstrap before the first member starts, so that `up` turns authentication on even if it is interrupted and run again. */
+export async function noteNewCluster({ store, formation, mayWrite, isRestore }: Preparing): Promise<void> {
+  if (store === undefined || !mayWrite || formation.kind !== 'bootstrap' || isRestore) return
+  if (storedState.read(store)?.newCluster !== formation.token)
+    await storedState.write(store, { newCluster: formation.token })
+}
+
+export function isNewCluster(store: PkiStore | undefined, observed: ObservedState): boolean {
+  const token = storedState.read(store)?.newCluster
+  return token !== undefined && token === clusterToken(store, observed)
+}
+
+/** From now on, only `auth enable` turns authentication on. */
+export async function forgetNewCluster(store: PkiStore | undefined): Promise<void> {
+  const { newCluster, ...rest } = storedState.read(store) ?? {}
+  if (store !== undefined && newCluster !== undefined) await storedState.write(store, rest)
+}
+
+/** Returns undefined if no cluster is formed. */
+export function clusterToken(store: PkiStore | undefined, observed: ObservedState): string | undefined {
+  return store?.formed?.token ?? reachedHosts(observed).find(([, on]) => on.formed !== undefined)?.[1].formed?.token
+}

@@ -1,0 +1,51 @@
+import { DeployError, refusedError } from '../../../base/errors.ts'
+import type { Auth, Node } from '../../../inventory/model.ts'
+import type { ObserveContext } from '../../../observe/hosts.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { secretReader } from '../../../session/secrets.ts'
+import { compare, type Comparison } from '../users/compare.ts'
+import { memberForAuth, readAuthOn, type FoundAuth } from '../users/read.ts'
+
+/** The comparison, or the reason why there is none. */
+export type AuthReading = Comparison | { why: string }
+
+export async function readForStatus(
+  context: ObserveContext,
+  auth: Auth,
+  store: PkiStore | undefined,
+  observed: ObservedState,
+): Promise<AuthReading> {
+  const node = memberForAuth(context.cluster, observed)
+  if (node === undefined) return { why: 'no member is healthy' }
+  const { file } = context.cluster
+  const recent = readings.get(file)
+  if (recent !== undefined && performance.now() < recent.untilMs) return recent.reading
+  const reading = await read(context, node, auth, store)
+  if ('found' in reading) readings.set(file, { reading, untilMs: performance.now() + keptMs })
+  return reading
+}
+
+/** A command that only reads asks for no password. */
+export function compareWithoutAsking(auth: Auth, found: FoundAuth, store: PkiStore | undefined): Promise<Comparison> {
+  const secret = (): Promise<never> => Promise.reject(refusedError({ message: 'only plan and up ask for it' }))
+  return compare(auth, found, store, secretReader({ secret }))
+}
+
+/** A reading takes one process and one raft entry for each user and role, which is too much for every refresh of `--watch`. */
+const readings = new Map<string, { reading: AuthReading; untilMs: number }>()
+const keptMs = 30_000
+
+async function read(
+  context: ObserveContext,
+  node: Node,
+  auth: Auth,
+  store: PkiStore | undefined,
+): Promise<AuthReading> {
+  try {
+    return await compareWithoutAsking(auth, await readAuthOn(context, node), store)
+  } catch (error) {
+    if (context.signal.aborted || !(error instanceof DeployError)) throw error
+    return { why: error.answered ?? error.message }
+  }
+}

@@ -1,0 +1,31 @@
+import { exitCode, type ExitCode } from '../../../base/errors.ts'
+import { notConfirmed } from '../../../session/confirm.ts'
+import { observeMembers } from '../../../session/found/observe-members.ts'
+import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
+import { withSession } from '../../../session/session.ts'
+import { forgetNewCluster } from '../new-cluster.ts'
+import { applyDifferences } from '../users/apply.ts'
+import { turnOff } from '../users/differences.ts'
+import { needMemberForAuth, readAuthOn } from '../users/read.ts'
+
+/** Clients may be locked out, so this needs only one healthy member: no password of a user, no other host, and no finished operation. */
+export function authDisable(options: ChangeOptions): Promise<ExitCode> {
+  return withSession({ command: 'auth disable' }, options, async (given) => {
+    const { cluster, observed } = await observeMembers(given)
+    const session = { ...given, cluster }
+    const { emit, ask } = session
+    const node = needMemberForAuth(cluster, observed)
+    if (!(await readAuthOn(session, node)).isOn) {
+      emit({ type: 'note', message: 'authentication is off already' })
+      return exitCode.done
+    }
+    const question = 'Afterwards, every client may read and change all keys. Turn authentication off?'
+    if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
+    await forgetNewCluster(await session.state.openPki())
+    await applyDifferences(session, node, ({ isOn }) => (isOn ? [turnOff] : []))
+    const again =
+      cluster.auth === undefined ? 'etcdctl auth enable' : `etcd-deploy auth enable${namedInventory(options)}`
+    emit({ type: 'note', message: `authentication is off; users and roles stay. To turn it on again: ${again}` })
+    return exitCode.done
+  })
+}

@@ -1,0 +1,121 @@
+import { DeployError, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
+import { adminName } from '../../../desired/certificate-requests.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { logsInByCertificate } from '../../../etcd/login/layout.ts'
+import { root } from '../../../inventory/auth-names.ts'
+import type { Auth } from '../../../inventory/model.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
+import { isHealthy } from '../../../observe/members.ts'
+import { reached } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { afterRun, checkAfterRun, type AfterRunOptions } from '../../../session/after-run.ts'
+import { confirmRestarts, notConfirmed } from '../../../session/confirm.ts'
+import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
+import { refuseEarly } from '../../../session/preflight-run.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import {
+  checkPeerIsolation,
+  connectedClients,
+  isPeerIsolationDue,
+  preparePeerIsolation,
+  provePeerIsolation,
+} from '../../certificates/api.ts'
+import { openMembers, restartWithKey } from '../members.ts'
+import { forgetNewCluster } from '../new-cluster.ts'
+import { keyOf, managesTokens } from '../tokens/token-key.ts'
+import { applyUsers } from '../users/apply.ts'
+import { compare, refuseUnusable, type Comparison } from '../users/compare.ts'
+import { needMemberForAuth, readAuthOn } from '../users/read.ts'
+import { clientsOf, lockedOut } from './locked-out.ts'
+
+type EnableOptions = ChangeOptions & AfterRunOptions
+
+/**
+ * Prepares the members and the users, and turns authentication on last, in one request. Each part is computed from the hosts and `pki/`, and
+ * every state in between is one in which all other commands work. So this needs no operation record: the same command resumes it.
+ */
+export function authEnable(options: EnableOptions): Promise<ExitCode> {
+  return withSession({ command: 'auth enable' }, options, async (whole) => {
+    const members = await openMembers(whole)
+    const { session, observed, auth, store, token } = members
+    const { cluster, emit } = session
+    await refuseEarly(session, observed, { recorded: await session.state.record.read() })
+    const found = await readAuthOn(session, needMemberForAuth(cluster, observed))
+    const comparison = await compare(auth, found, store, session.reveal)
+    refuseUnusable(comparison.unusable)
+    refuse(session, checkPeerIsolation(cluster, store))
+    refuseOtherAdmin(session, store)
+    await checkAfterRun(session, options)
+
+    const needsKey = managesTokens(cluster) && keyOf(cluster, store, token, observed) === undefined
+    const isolates = isPeerIsolationDue(cluster, store)
+    const restarts = needsKey || isolates
+    if (!found.isOn) await confirmSwitch(session, auth, store, comparison, restarts)
+    if (restarts) await confirmRestarts(session, options, 'for authentication', observed)
+
+    await preparePeerIsolation(session, options)
+    const after = await restartWithKey(members, options, needsKey ? 'new key' : 'same key')
+    // A client must have its certificate without a common name before the gateway asks for a login.
+    await afterRun(session, options, 'all', `etcd-deploy auth enable${namedInventory(options)}`)
+    const allowed = comparison.differences.filter(({ kind }) => kind !== 'deletion')
+    const wishes = { auth, passwords: comparison.passwords, allowed, turnsOn: true }
+    await applyUsers(session, options, needMemberForAuth(cluster, after), wishes)
+    await forgetNewCluster(store)
+    await proveLogins(session, options)
+    if (isolates) await provePeerIsolation(session)
+    emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })
+    return exitCode.done
+  })
+}
+
+/** Lists all that is known about the clients, and asks. */
+async function confirmSwitch(
+  session: Session,
+  auth: Auth,
+  store: PkiStore,
+  { found }: Comparison,
+  restarts: boolean,
+): Promise<void> {
+  const { cluster, emit, ask } = session
+  const others = [...found.users.keys()].filter((name) => name !== root && !Object.hasOwn(auth.users, name))
+  const lines = lockedOut(cluster, auth, clientsOf(cluster, store), others)
+  for (const line of lines) emit({ type: 'warning', code: 'client-without-login', message: `the client ${line}` })
+  if (others.length > 0)
+    emit({
+      type: 'warning',
+      message: `etcd has users that the inventory does not name, and they keep their roles: ${others.join(', ')}`,
+      next: ['add them to auth.users, or delete them with: etcd-deploy up'],
+    })
+  emit({ type: 'note', message: connectionsText(await connectedClients(session)) })
+  const question = `${restarts ? 'The members restart one at a time. Then' : 'Afterwards'} etcd refuses every client without a login. Turn authentication on?`
+  if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
+}
+
+function connectionsText(connected: ReadonlyMap<string, string[]> | undefined): string {
+  if (connected === undefined) return 'the connected clients are unknown, because the hosts have no ss'
+  const all = connected.size === 0 ? 'none' : [...connected.keys()].join(', ')
+  return `addresses of clients that are connected now, without those on the hosts of members: ${all}`
+}
+
+/** The certificate of an adopted cluster may name a user that does not exist. */
+function refuseOtherAdmin({ cluster }: Session, store: PkiStore): void {
+  const cn = store.leaf(adminName, 'client')?.certificate.name.cn
+  if (!logsInByCertificate(cluster) || cn === root) return
+  throw refusedError({
+    message: `etcd-deploy would lock itself out: the certificate of etcdctl on the hosts does not have the common name root`,
+    next: 'issue a new one first: etcd-deploy rotate-certs',
+  })
+}
+
+async function proveLogins(session: Session, options: EnableOptions): Promise<void> {
+  const observed = await observeHosts(session)
+  const failing = session.cluster.nodes.filter(({ name }) => !isHealthy(reached(observed, name)))
+  if (failing.length === 0) return
+  throw new DeployError({
+    message: 'authentication is on, but not every member is healthy',
+    host: failing.map(({ name }) => name).join(', '),
+    tried: 'read a key as root',
+    answered: reached(observed, failing[0]?.name ?? '')?.etcd?.trouble,
+    next: ['see why: etcd-deploy status', `to go back: etcd-deploy auth disable${namedInventory(options)}`],
+  })
+}

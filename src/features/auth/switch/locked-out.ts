@@ -1,0 +1,50 @@
+import { prometheusName } from '../../../desired/client-certificate.ts'
+import { isClientRevoked, usableClients } from '../../../desired/revoked-clients.ts'
+import { logsInByCertificate } from '../../../etcd/login/layout.ts'
+import { root } from '../../../inventory/auth-names.ts'
+import type { Auth, Cluster } from '../../../inventory/model.ts'
+import { handedOut } from '../../../pki/handed-out.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+
+export interface Client {
+  name: string
+  /** The common name of the certificate that its machines have. */
+  cn: string | undefined
+}
+
+/** Lists the clients in `pki/` and in the inventory. One with `deliver` gets the certificate of the inventory before the switch. */
+export function clientsOf({ tls, deliveries = [] }: Cluster, store: PkiStore | undefined): Client[] {
+  if (tls.mode === 'off' || store === undefined) return []
+  const declared = new Map(Object.entries(tls.clients))
+  return [...new Set([...usableClients(store), ...declared.keys()])]
+    .filter((name) => !isClientRevoked(store, { name, kind: 'client' }))
+    .map((name) => {
+      const leaf = deliveries.some(({ client }) => client === name) ? undefined : handedOut(store, name)
+      return { name, cn: leaf === undefined ? declared.get(name)?.cn || undefined : leaf.certificate.name.cn }
+    })
+}
+
+/** Describes each client that etcd will or may refuse with authentication on. `others`: users in etcd that the inventory does not name. */
+export function lockedOut(
+  cluster: Pick<Cluster, 'tls'>,
+  auth: Auth,
+  clients: readonly Client[],
+  others: readonly string[],
+): string[] {
+  const users = new Map(Object.entries(auth.users))
+  const hasPassword = (name: string): boolean => users.get(name)?.password !== undefined
+  return clients.flatMap(({ name, cn }) => {
+    const remark = name === prometheusName ? ' (it needs none for the metrics)' : ''
+    if (cn === undefined || !logsInByCertificate(cluster))
+      return hasPassword(name) || others.includes(name)
+        ? []
+        : `${name} has no user${remark}: its certificate is no login, and no user with a password has its name`
+    if (hasPassword(name) || hasPassword(cn))
+      return `${name} cannot use its password at the JSON gateway, as Patroni and APISIX do: its certificate needs cn: false, but has the common name ${cn}`
+    if (cn === root || others.includes(cn)) return []
+    const user = users.get(cn)
+    if (user === undefined)
+      return `${name} has no user${remark}: auth.users lacks ${cn}, the common name of its certificate`
+    return user.roles.length === 0 ? `${name} may use no key: its user ${cn} has no role` : []
+  })
+}

@@ -1,0 +1,110 @@
+import { createHash, generateKeyPairSync } from 'node:crypto'
+
+import { refusedError } from '../../../base/errors.ts'
+import { bytesContent } from '../../../desired/file.ts'
+import type { Additions } from '../../../desired/additions.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { atLeast } from '../../../etcd/releases/versions.ts'
+import { envValues } from '../../../etcd/settings/env-file.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import type { Preparing } from '../../../session/inside-etcd.ts'
+import { storedTokenKey } from '../stored.ts'
+
+/**
+ * Returns the key with which all members sign the tokens of logins (JWT), and its settings. etcd's default tokens live in the memory of
+ * each member, so a restart ends them. A new cluster gets a key at once, a running one only from `auth enable`.
+ */
+export async function tokenAdditions({
+  cluster,
+  store,
+  formation,
+  observed,
+  mayWrite,
+}: Preparing): Promise<Additions | undefined> {
+  if (!managesTokens(cluster)) return undefined
+  if (formation.kind === 'formed') refuseUnknownKey(cluster, store, observed)
+  const pem = keyOf(cluster, store, formation.token, formation.kind === 'formed' ? observed : undefined)
+  if (pem !== undefined) return additionsOf(cluster, pem)
+  if (formation.kind === 'formed') return undefined
+  if (!mayWrite || store === undefined) return additionsOf(cluster, 'key that up will make')
+  return additionsOf(cluster, await makeTokenKey(cluster, store, formation.token, observed))
+}
+
+/** The tokens of 3.3 never expire. With `auth-token` in its settings, a cluster has keys of its own. */
+export function managesTokens({ version, nodes }: Cluster): boolean {
+  return atLeast(version, '3.4') && nodes.every(({ settings }) => settings['auth-token'] === undefined)
+}
+
+/** Returns the key in `pki/`, unless it is that of an ended cluster. `token`: the cluster token. */
+export function keyOf(
+  cluster: Cluster,
+  store: PkiStore | undefined,
+  token: string,
+  observed: ObservedState | undefined,
+): string | undefined {
+  const stored = storedTokenKey.read(store)
+  if (stored === undefined) return undefined
+  const isInUse = observed !== undefined && idsOnHosts(cluster, observed).includes(idOf(stored.pem))
+  return stored.cluster === token || isInUse ? stored.pem : undefined
+}
+
+/** Stores a new key, which replaces all that `pki/` and the hosts have. */
+export async function makeTokenKey(
+  cluster: Cluster,
+  store: PkiStore,
+  token: string,
+  observed: ObservedState,
+): Promise<string> {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  // etcd 3.4 reads no PKCS#8.
+  const pem = privateKey.export({ type: 'sec1', format: 'pem' }).toString()
+  const earlier = [...new Set([...knownIds(store), ...idsOnHosts(cluster, observed)])]
+  await storedTokenKey.write(store, { cluster: token, pem, earlier })
+  return pem
+}
+
+/** etcd reads the key only when it starts. This variable shows with which one a member runs, and a change of it requires a restart. */
+const idVariable = 'DEPLOYED_TOKEN_KEY'
+
+function additionsOf(cluster: Cluster, pem: string): Additions {
+  const path = layoutOf(cluster).tokenKey
+  const { user: owner, group } = cluster.service
+  const file = { path, mode: 0o600, owner, group, shows: 'secret' as const, content: bytesContent(Buffer.from(pem)) }
+  return {
+    keys: [{ what: 'key for login tokens', files: [file] }],
+    environment: { ETCD_AUTH_TOKEN: `jwt,priv-key=${path},sign-method=ES256,ttl=1h`, [idVariable]: idOf(pem) },
+  }
+}
+
+/** An old copy of `pki/` would bring back a key that was replaced because it is lost. */
+function refuseUnknownKey(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): void {
+  const known = knownIds(store)
+  if (idsOnHosts(cluster, observed).every((id) => known.includes(id))) return
+  throw refusedError({
+    code: 'token-key-unknown',
+    message: `the members sign login tokens with a key that is not in ${cluster.pki.dir}`,
+    tried: 'compare the key of each member with pki/',
+    next: [
+      'use the copy of pki/ from which auth enable or auth rotate-key was run last',
+      'if that is lost, replace the key: etcd-deploy auth rotate-key',
+    ],
+  })
+}
+
+function knownIds(store: PkiStore | undefined): string[] {
+  const stored = storedTokenKey.read(store)
+  return stored === undefined ? [] : [...stored.earlier, idOf(stored.pem)]
+}
+
+function idsOnHosts(cluster: Cluster, observed: ObservedState): string[] {
+  return reachedHosts(observed).flatMap(([, { process, files }]) => {
+    const written = envValues(files.get(layoutOf(cluster).env)?.text ?? '')
+    return [process?.environment[idVariable], written[idVariable]].filter((id) => id !== undefined)
+  })
+}
+
+function idOf(pem: string): string {
+  return createHash('sha256').update(pem).digest('hex').slice(0, 16)
+}

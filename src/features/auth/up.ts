@@ -1,0 +1,138 @@
+import { combineErrors, DeployError, exitCode } from '../../base/errors.ts'
+import type { Wave } from '../../engine/plan.ts'
+import type { Auth } from '../../inventory/model.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import type { InsideEtcd } from '../../session/inside-etcd.ts'
+import { namedInventory, type ChangeOptions } from '../../session/options.ts'
+import type { Session } from '../../session/session.ts'
+import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
+import { tokenAdditions } from './tokens/token-key.ts'
+import { applyUsers } from './users/apply.ts'
+import { changesOf } from './users/changes.ts'
+import { compare, nothingFound, refuseUnusable, type Comparison } from './users/compare.ts'
+import { turnOn, type Difference } from './users/differences.ts'
+import { memberForAuth, readAuthOn } from './users/read.ts'
+
+/** The part of `plan` and `up` that is about users and roles. */
+export function usersInUp(auth: Auth): InsideEtcd {
+  return {
+    async prepare(facts) {
+      await noteNewCluster(facts)
+      return tokenAdditions(facts)
+    },
+    // A cluster that exists may need a repair, which no missing password must prevent.
+    async check(session) {
+      const store = await session.state.openPki()
+      if (store?.formed === undefined)
+        refuseUnusable((await compare(auth, nothingFound, store, session.reveal)).unusable)
+    },
+    plan: (session, options, observed) => plan(auth, session, options, observed),
+    apply: (session, options, observed) => apply(auth, session, options, observed),
+  }
+}
+
+async function plan(
+  auth: Auth,
+  session: Session,
+  options: ChangeOptions,
+  observed: ObservedState,
+): Promise<Wave<unknown>[]> {
+  const { cluster, emit } = session
+  const store = await session.state.openPki()
+  const exists = clusterToken(store, observed) !== undefined
+  const node = exists ? memberForAuth(cluster, observed) : cluster.nodes[0]
+  if (node === undefined) {
+    emit({ type: 'warning', message: notChecked })
+    return []
+  }
+  const found = exists ? await readAuthOn(session, node) : nothingFound
+  const comparison = await compare(auth, found, store, session.reveal)
+  const turnsOn = !found.isOn && (!exists || isNewCluster(store, observed))
+  warnOfPasswords(session, comparison.unusable)
+  if (!found.isOn && !turnsOn) warnOfOff(session, options)
+  const differences = [...comparison.differences.map(withConsent), ...(turnsOn ? [turnOn] : [])]
+  return differences.length === 0 ? [] : [changesOf(cluster, node, differences, found)]
+}
+
+async function apply(auth: Auth, session: Session, options: ChangeOptions, observed: ObservedState): Promise<void> {
+  const node = memberForAuth(session.cluster, observed)
+  if (node === undefined) return session.emit({ type: 'warning', message: notChecked })
+  const store = await session.state.openPki()
+  const isNew = isNewCluster(store, observed)
+  const comparison = await compare(auth, await readAuthOn(session, node), store, session.reveal)
+  const { found, unusable } = comparison
+  const turnsOn = isNew && !found.isOn
+  // Without the password of root, etcd-deploy may lock itself out.
+  if (turnsOn) refuseUnusable(unusable)
+  const { allowed, refusals } = await askForConsent(auth, session, comparison)
+  if (allowed.length > 0 || turnsOn)
+    await applyUsers(session, options, node, { auth, passwords: comparison.passwords, allowed, turnsOn })
+  if (isNew) await forgetNewCluster(store)
+  if (turnsOn)
+    session.emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })
+  else if (!found.isOn) warnOfOff(session, options)
+  warnOfPasswords(
+    session,
+    unusable.filter(({ isNeeded }) => !isNeeded),
+  )
+  refuseUnusable(unusable.filter(({ isNeeded }) => isNeeded))
+  if (refusals.length > 0) throw combineErrors(refusals, 'some changes of users and roles need your consent')
+}
+
+/** A question that cannot be asked holds up no other change: its refusal ends the command afterwards. */
+async function askForConsent(
+  auth: Auth,
+  { ask, emit }: Session,
+  { differences }: Comparison,
+): Promise<{ allowed: Difference[]; refusals: DeployError[] }> {
+  const subjects = differences.flatMap((each) => (each.kind === 'deletion' ? [`the ${each.of} ${each.name}`] : []))
+  const questions = [
+    {
+      about: differences.filter(({ kind }) => kind === 'deletion'),
+      question: `etcd has ${subjects.join(', ')}, which the inventory does not name. Delete?`,
+      kept: `not in the inventory, and not deleted: ${subjects.join(', ')}`,
+    },
+    // A typing mistake must not become the new password.
+    ...differences.flatMap((each) => {
+      if (each.kind !== 'password' && each.kind !== 'password-check') return []
+      const source = each.user === 'root' ? auth.root?.password : auth.users[each.user]?.password
+      if (typeof source !== 'object' || source.from !== 'prompt') return []
+      const question = `Set the password of ${each.user} to the one that you typed (${each.why})?`
+      return { about: [each], question, kept: `the password of ${each.user} was not changed` }
+    }),
+  ]
+  const [declined, refusals]: [Difference[], DeployError[]] = [[], []]
+  for (const { about, question, kept } of questions.filter((each) => each.about.length > 0)) {
+    const isConfirmed = await ask.confirm(question, '--yes').catch((error: unknown) => {
+      if (!(error instanceof DeployError) || error.exitCode !== exitCode.refused) throw error
+      refusals.push(error)
+      return false
+    })
+    if (isConfirmed) continue
+    declined.push(...about)
+    emit({ type: 'warning', message: kept })
+  }
+  return { allowed: differences.filter((each) => !declined.includes(each)), refusals }
+}
+
+const notChecked = 'users and roles are not checked: no member is healthy'
+
+function withConsent(difference: Difference): Difference {
+  return difference.kind === 'deletion' ? { ...difference, why: `${difference.why}; up asks first` } : difference
+}
+
+function warnOfPasswords({ emit }: Session, unusable: Comparison['unusable']): void {
+  for (const { user, error, isNeeded } of unusable) {
+    const message = isNeeded ? `up cannot set the password of ${user}` : `the password of ${user} is not checked`
+    emit({ type: 'warning', code: 'password-not-checked', message: `${message}: ${error.message}`, next: error.next })
+  }
+}
+
+function warnOfOff({ emit }: Session, options: ChangeOptions): void {
+  emit({
+    type: 'warning',
+    code: 'auth-off',
+    message: 'authentication is off, so every client may read and change all keys; up does not turn it on',
+    next: [`turn it on: etcd-deploy auth enable${namedInventory(options)}`],
+  })
+}

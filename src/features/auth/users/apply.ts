@@ -1,0 +1,114 @@
+import { combineErrors, DeployError } from '../../../base/errors.ts'
+import type { Secret } from '../../../base/secret.ts'
+import { apply } from '../../../engine/apply.ts'
+import { takeLocks } from '../../../engine/locks.ts'
+import type { HostReading, Probe } from '../../../engine/playbook.ts'
+import { needsPassword } from '../../../etcd/login/layout.ts'
+import { root } from '../../../inventory/auth-names.ts'
+import type { Auth, Node } from '../../../inventory/model.ts'
+import { memberAccess } from '../../../observe/etcdctl-shell.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
+import { runStages } from '../../../session/run-stages.ts'
+import { contextOf, type Session } from '../../../session/session.ts'
+import { stage } from '../../../steps/playbook.ts'
+import { etcdctl } from '../../../steps/wrappers.ts'
+import { changesOf } from './changes.ts'
+import { differencesOf, turnOn, type Difference } from './differences.ts'
+import { recordPasswords, type Passwords } from './passwords.ts'
+import { parseAuth, readScript, type FoundAuth } from './read.ts'
+
+export interface Wishes {
+  auth: Auth
+  passwords: Passwords
+  /** The differences that the user has seen. Of those that appear until the locks are taken, no deletion is applied. */
+  allowed: readonly Difference[]
+  turnsOn: boolean
+}
+
+/** Makes the users and roles match the inventory, and turns authentication on last. */
+export async function applyUsers(session: Session, options: ChangeOptions, node: Node, wishes: Wishes): Promise<void> {
+  const applied = await applyDifferences(session, node, (found) => wanted(found, wishes))
+  const changedRoot = applied.some((each) => 'user' in each && each.user === root && each.kind !== 'new-user')
+  // The hosts keep the password that etcd accepts.
+  if (changedRoot && !wishes.turnsOn && needsPassword(session.cluster))
+    await runStages(session, [stage('the hosts have the password of root', [etcdctl])], options, { may: 'change' })
+}
+
+function wanted(found: FoundAuth, { auth, passwords, allowed, turnsOn }: Wishes): Difference[] {
+  const switches = turnsOn && !found.isOn
+  const own = passwords.get(root)
+  // If root had another password after all, nothing could turn authentication off again.
+  const checked =
+    switches && own?.kind === 'same' ? new Map(passwords).set(root, { ...own, kind: 'unrecorded' }) : passwords
+  const isAllowed = (difference: Difference): boolean =>
+    difference.kind === 'request' ||
+    difference.kind === 'new-user' ||
+    (switches && 'user' in difference && difference.user === root) ||
+    allowed.some(({ what }) => what === difference.what)
+  return [...differencesOf(auth, found, checked).filter(isAllowed), ...(switches ? [turnOn] : [])]
+}
+
+/**
+ * Takes the locks, reads the users and roles through one member, and applies the differences that `decide` returns for them. Throws unless
+ * etcd shows the result afterwards.
+ */
+export async function applyDifferences(
+  session: Session,
+  node: Node,
+  decide: (found: FoundAuth) => Difference[],
+): Promise<Difference[]> {
+  const { cluster, connections, fence } = session
+  const probes = (host: string): Probe[] =>
+    host === node.name ? [{ name: 'auth', script: readScript(memberAccess(cluster, node)) }] : []
+  const context = { ...contextOf(session), probes }
+  const locks = await takeLocks(connections, fence, context)
+  try {
+    const before = foundIn(node, locks.readings)
+    const differences = decide(before)
+    if (differences.length === 0) return []
+    const store = await session.state.openPki()
+    const passwords = passwordsAfter(differences)
+    const unknown = [...passwords].flatMap(([user, each]) => (each === 'none' ? [] : [[user, 'unknown'] as const]))
+    if (store !== undefined) await recordPasswords(store, before.clusterId, new Map(unknown))
+
+    session.changed.add(node.name)
+    const signal = AbortSignal.any([session.signal, locks.lost])
+    const { readings, failures } = await apply({ ...context, signal }, changesOf(cluster, node, differences, before), 1)
+    if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
+
+    const found = foundIn(node, readings)
+    if (store !== undefined) await recordPasswords(store, found.clusterId, passwords)
+    refuseRemaining(node, decide(found))
+    return differences
+  } finally {
+    await locks.release()
+  }
+}
+
+function foundIn({ name }: Node, readings: ReadonlyMap<string, HostReading>): FoundAuth {
+  const reading = readings.get(name)
+  if (reading?.kind === 'unreachable') throw reading.error
+  return parseAuth(name, reading?.outputs['auth']?.stdout ?? '')
+}
+
+function passwordsAfter(differences: readonly Difference[]): Map<string, Secret | 'none'> {
+  const after = new Map<string, Secret | 'none'>()
+  for (const each of differences) {
+    if ('user' in each) after.set(each.user, each.secret ?? 'none')
+    else if (each.kind === 'deletion' && each.of === 'user') after.set(each.name, 'none')
+  }
+  return after
+}
+
+/** etcd shows no passwords; their script has tried a login instead. */
+function refuseRemaining({ name }: Node, differences: readonly Difference[]): void {
+  const remaining = differences.filter(({ kind }) => kind !== 'password' && kind !== 'password-check')
+  if (remaining.length === 0) return
+  throw new DeployError({
+    message: 'etcd has accepted the changes of users and roles, but differences remain',
+    host: name,
+    tried: 'read the users and roles again',
+    answered: remaining.map(({ what, why }) => `${what} (${why})`).join('\n'),
+    next: 'another program may change them too; compare with: etcd-deploy auth list',
+  })
+}

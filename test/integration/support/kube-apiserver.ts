@@ -1,0 +1,49 @@
+import { spawnSync } from 'node:child_process'
+import { generateKeyPairSync } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { request } from 'node:https'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { cache } from '../../lab/folders.ts'
+import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
+import { mustRun } from '../../lab/process.ts'
+
+/** A build with Go takes many minutes, so the program comes from conda-forge. */
+export const canGetApiserver = spawnSync('micromamba', ['--version']).status === 0
+
+const version = '1.34.3'
+
+/** Starts kube-apiserver on a lab host, as the unit kube-apiserver. `flags`: the output of `endpoints --for kube-apiserver`, and others. */
+export async function startApiserver(host: NodeName, flags: string): Promise<void> {
+  const { address, container } = labHost(host)
+  const place = join(cache, 'kubernetes-server', version)
+  const program = join(place, 'bin/kube-apiserver')
+  const create = ['create', '-y', '--no-deps', '-p', place, '-c', 'conda-forge', `kubernetes-server=${version}`]
+  if (!existsSync(program)) await mustRun('micromamba', create, { timeoutMs: 600_000 })
+  await mustRun('docker', ['cp', program, `${container}:/usr/local/bin/`])
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
+  const script = `cat >/run/sa.key; echo test,test,1,system:masters >/run/tokens
+    systemd-run --unit kube-apiserver -p TimeoutStopSec=10 kube-apiserver ${flags.replaceAll('\n', ' ')} \\
+      --advertise-address ${address} --token-auth-file /run/tokens --service-account-issuer lab \\
+      --service-account-key-file /run/sa.key --service-account-signing-key-file /run/sa.key`
+  await hostOutput(host, script, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString())
+}
+
+/** Calls its API as an administrator. The status is 0 if it does not answer, as during its start. */
+export function askApiserver(
+  host: NodeName,
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
+  path: string,
+  body?: object,
+): Promise<{ status: number; text: string }> {
+  const headers = { authorization: 'Bearer test', 'content-type': 'application/json' }
+  const options = { method, headers, rejectUnauthorized: false, signal: AbortSignal.timeout(10_000) }
+  return new Promise((resolve) => {
+    const fail = (error: Error): void => resolve({ status: 0, text: error.message })
+    request(`https://${labHost(host).address}:6443${path}`, options, (answer) => {
+      text(answer).then((whole) => resolve({ status: answer.statusCode ?? 0, text: whole }), fail)
+    })
+      .on('error', fail)
+      .end(body && JSON.stringify(body))
+  })
+}

@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest'
+import { clientRequest } from '../../../../src/desired/client-certificate.ts'
+import { clientLogin } from '../../../../src/features/auth/api.ts'
+import { lockedOut } from '../../../../src/features/auth/switch/locked-out.ts'
+import { clientSettings } from '../../../../src/features/clients/endpoints/client-settings.ts'
+import type { AuthOptions } from '../../../../src/inventory/define.ts'
+import { cluster } from '../../observe/samples.ts'
+import { authOf } from './samples.ts'
+
+const password = { env: 'X' }
+const auth = {
+  root: { password },
+  roles: { db: { readWrite: ['/service/db/'] }, all: { readWrite: [''] } },
+  users: { db: { roles: ['db'], password }, kube: { roles: ['root'] }, weak: { roles: ['all'] }, idle: { roles: [] } },
+} satisfies AuthOptions
+
+test.each([
+  ['db', undefined, 'mutual', undefined],
+  ['db', 'db', 'mutual', 'needs cn: false'],
+  ['db', 'db', 'server', undefined],
+  ['apiserver', 'kube', 'mutual', undefined],
+  ['apiserver', 'kube', 'server', 'has no user'],
+  ['apiserver', 'other', 'mutual', 'auth.users lacks other'],
+  ['kube', undefined, 'mutual', 'has no user'],
+  ['app', 'idle', 'mutual', 'has no role'],
+  ['app', 'by-hand', 'mutual', undefined],
+])('auth enable on the client %s with the common name %s and tls.mode %s: %s', (name, cn, mode, line) => {
+  const lines = lockedOut(cluster({ tls: { mode } }), authOf(auth), [{ name, cn }], ['by-hand'])
+  expect(lines).toEqual(line === undefined ? [] : [expect.stringContaining(line)])
+})
+
+test.each([
+  ['patroni', undefined, 'mutual', 'db', undefined],
+  ['patroni', 'db', 'mutual', 'db', 'tls.clients.client.cn to false'],
+  ['apisix', undefined, 'mutual', 'db', 'keeps its keys in /apisix/'],
+  ['kube-apiserver', 'kube', 'mutual', 'kube', undefined],
+  ['kube-apiserver', 'weak', 'mutual', 'weak', 'cannot compact'],
+  ['kubeadm', 'other', 'mutual', 'other', "with roles: ['root']"],
+  ['k3s', 'kube', 'server', undefined, 'only by its certificate'],
+  ['milvus', 'weak', 'mutual', 'weak', undefined],
+  ['etcdctl', undefined, 'server', 'root', undefined],
+])('endpoints for %s with the common name %s and tls.mode %s: user %s, lacks %s', (program, cn, mode, user, lack) => {
+  const login = clientLogin(cluster({ auth, tls: { mode } }), { program, name: 'client', cn, user: undefined })
+  expect([login?.user, login?.lacks]).toEqual([user, lack === undefined ? [] : [expect.stringContaining(lack)]])
+})
+
+test.each([
+  ['patroni', '  username: db\n  password: PASSWORD\n'],
+  ['apisix', '    user: db\n    password: PASSWORD\n'],
+  ['milvus', '  auth:\n    enabled: true\n    userName: db\n    password: PASSWORD\n'],
+  ['etcdctl', 'export ETCDCTL_USER=db\n# '],
+] as const)('the settings of %s have the user and the placeholder', (program, text) => {
+  expect(
+    clientSettings(program, { endpoints: ['http://a:2379'], user: 'db', password: 'PASSWORD' }, '3.6.16'),
+  ).toContain(text)
+})
+
+test('a certificate without a common name still has a subject', () => {
+  const of = cluster({ tls: { clients: { db: { cn: false } } } })
+  const request = clientRequest(of, 'db', {}, { before: undefined, notBefore: new Date() })
+  expect([request.cn, request.subject]).toEqual([undefined, { organizationalUnit: 'db' }])
+})

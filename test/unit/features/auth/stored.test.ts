@@ -1,0 +1,93 @@
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { usageError } from '../../../../src/base/errors.ts'
+import { Secret } from '../../../../src/base/secret.ts'
+import { isNewCluster, noteNewCluster } from '../../../../src/features/auth/new-cluster.ts'
+import { makeTokenKey, tokenAdditions } from '../../../../src/features/auth/tokens/token-key.ts'
+import { comparePasswords, recordedHashes, recordPasswords } from '../../../../src/features/auth/users/passwords.ts'
+import type { ObservedState } from '../../../../src/observe/state.ts'
+import type { PkiStore } from '../../../../src/pki/store.ts'
+import type { Preparing } from '../../../../src/session/inside-etcd.ts'
+import { cluster, host } from '../../observe/samples.ts'
+import { authOf } from './samples.ts'
+
+let store: PkiStore
+beforeEach(() => {
+  store = { folder: mkdtempSync(join(tmpdir(), 'auth-')), formed: { token: 'one' } } as PkiStore
+})
+afterEach(() => rmSync(store.folder, { recursive: true }))
+
+async function kindOf(password: string | undefined, clusterId = '1'): Promise<string | undefined> {
+  const auth = authOf({ users: { u: { roles: [], password: { env: 'X' } } } })
+  const reveal = async () => (password === undefined ? Promise.reject(usageError('not set')) : new Secret(password))
+  return (await comparePasswords(auth, recordedHashes(store, clusterId), reveal)).get('u')?.kind
+}
+
+test('a password is compared with its salted hash, which counts only for the same cluster', async () => {
+  const secret = new Secret('Pa55word')
+  await recordPasswords(store, '1', new Map(['u', 'v'].map((user) => [user, secret])))
+  const kinds = [kindOf('Pa55word'), kindOf('other'), kindOf('Pa55word', '2'), kindOf(undefined)]
+  expect(await Promise.all(kinds)).toEqual(['same', 'changed', 'unrecorded', 'missing'])
+  expect(new Set(recordedHashes(store, '1').values()).size).toBe(2)
+  const path = join(store.folder, 'auth/state.json')
+  expect([readFileSync(path, 'utf8').includes('Pa55word'), statSync(path).mode & 0o777]).toEqual([false, 0o600])
+  await recordPasswords(store, '1', new Map([['u', 'unknown']]))
+  expect(await kindOf('Pa55word')).toBe('unrecorded')
+})
+
+test.each(['', ' a', 'a\nb', 'a\0', 'ü'.repeat(37)])('the password %j is invalid', async (password) => {
+  expect(await kindOf(password)).toBe('invalid')
+})
+
+const of = cluster({ auth: {}, tls: {} })
+const nothing: ObservedState = { hosts: new Map() }
+const facts = (kind: 'bootstrap' | 'formed', token: string, more: Partial<Preparing> = {}): Preparing => {
+  const formation = { kind, token, clusterId: undefined }
+  return { cluster: of, store, formation, observed: nothing, mayWrite: true, isRestore: false, ...more }
+}
+const runningWith = (environment: Record<string, string> = {}): ObservedState => ({
+  hosts: new Map([['node1', host(of, 'node1', { process: { executable: '', upS: 1, environment } })]]),
+})
+
+test('only a bootstrap makes a key for tokens, and only its own cluster uses it', async () => {
+  expect(await tokenAdditions(facts('formed', 'one'))).toBeUndefined()
+  const made = await tokenAdditions(facts('bootstrap', 'one'))
+  expect(made?.environment['ETCD_AUTH_TOKEN']).toMatch(/^jwt,priv-key=\/etc\/etcd\/tls\/token.key,/)
+  for (const kind of ['bootstrap', 'formed'] as const) expect(await tokenAdditions(facts(kind, 'one'))).toEqual(made)
+  expect(await tokenAdditions(facts('formed', 'two'))).toBeUndefined()
+  expect(await tokenAdditions(facts('bootstrap', 'two'))).not.toEqual(made)
+})
+
+test('members may run with an earlier key, but not with one that pki/ does not know', async () => {
+  const observed = runningWith((await tokenAdditions(facts('bootstrap', 'one')))?.environment)
+  const path = join(store.folder, 'auth/token-key.json')
+  const oldCopy = readFileSync(path)
+  await makeTokenKey(of, store, 'one', observed)
+  const next = runningWith((await tokenAdditions(facts('formed', 'one', { observed })))?.environment)
+  writeFileSync(path, oldCopy)
+  await expect(tokenAdditions(facts('formed', 'one', { observed: next }))).rejects.toMatchObject({
+    code: 'token-key-unknown',
+  })
+})
+
+test.each([{ version: '3.3.25' }, { settings: { 'auth-token': 'simple' } }])('%j gets no key', async (parts) => {
+  expect(
+    await tokenAdditions(facts('bootstrap', 'one', { cluster: cluster({ auth: {}, tls: {}, ...parts }) })),
+  ).toBeUndefined()
+})
+
+test.each([
+  ['bootstrap', 'one', {}, true],
+  ['bootstrap', 'one', { isRestore: true }, false],
+  ['bootstrap', 'one', { mayWrite: false }, false],
+  ['bootstrap', 'ended', {}, false],
+  ['formed', 'one', {}, false],
+] as const)(
+  'after a %s with the token %s and %j, up may turn authentication on: %s',
+  async (kind, token, more, may) => {
+    await noteNewCluster(facts(kind, token, more))
+    expect(isNewCluster(store, nothing)).toBe(may)
+  },
+)
