@@ -20,7 +20,8 @@ export function startEngine(): ChildProcess {
   // The lab needs neither NAT nor the default bridge, so the network of the machine is not changed.
   const child = spawn('dockerd', ['--iptables=false', '--ip6tables=false', '--bridge=none', ...folder], {
     detached: true,
-    env: environment,
+    // A test run deletes its temporary directory at its end, and the engine needs one for each `docker exec`.
+    env: { ...environment, TMPDIR: '/tmp' },
     stdio: ['ignore', log, log],
   })
   child.unref()
