@@ -1,3 +1,5 @@
+import type { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { unlessAborted } from '../unless-aborted.ts'
 import { scriptFrame, type Beside } from './beside-sudo.ts'
 import type { RunOptions } from '../host.ts'
@@ -116,7 +118,8 @@ export async function talk(
   // The streams were paused after waiting for sudo
   process.stdout.resume()
   process.stderr.resume()
-  void process.ended.then((ending) => {
+  void process.ended.then(async (ending) => {
+    if (ending.kind === 'exit' && ending.code === 0 && !marked && !failed) await restOf(process.stdout, done)
     if (ending.kind === 'lost') heard.fail(connectionLost(attempt, ending.error, stderr()))
     else if (!startup.hasBegun()) heard.fail(startup.failure(attempt, ending))
     else if (marked) resolve()
@@ -125,6 +128,20 @@ export async function talk(
   if (signal.aborted) heard.fail(signal.reason)
   else signal.addEventListener('abort', () => heard.fail(signal.reason), { once: true })
   return heard
+}
+
+/** Longer than a link needs to send a lost packet again. */
+const quietMs = 10_000
+
+/** sshd reports the exit of a command at once. On a slow link, its last output follows much later. */
+async function restOf(stdout: Readable, done: Promise<void>): Promise<void> {
+  const quiet = Promise.withResolvers<void>()
+  const timer = setTimeout(quiet.resolve, quietMs)
+  const refresh = (): void => void timer.refresh()
+  stdout.on('data', refresh)
+  await Promise.race([finished(stdout, { writable: false }), done, quiet.promise]).catch(() => {})
+  stdout.off('data', refresh)
+  clearTimeout(timer)
 }
 
 /** Also ends a process that is started after an abort. */

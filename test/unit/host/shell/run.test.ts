@@ -109,6 +109,21 @@ it('passes stdout on unchanged with `stdoutTo`', async () => {
   expect(blocks).toEqual([{ code: 0, stdout: '' }])
 })
 
+it('waits for output that arrives after the exit of the command, as on a slow link', async () => {
+  const slow: Shell = {
+    ...shell,
+    async launch(...given) {
+      const process = await shell.launch(...given)
+      const [stdout, late] = [new PassThrough(), new PassThrough()]
+      process.stdout.pipe(late)
+      void process.ended.then(() => setTimeout(() => late.pipe(stdout), 200))
+      return { ...process, stdout }
+    },
+  }
+  const { blocks } = await runBlocks(slow, [{ text: 'echo late' }], runOptions())
+  expect(blocks).toEqual([{ code: 0, stdout: 'late\n' }])
+})
+
 it('keeps the end of a long stderr', async () => {
   const { stderr } = await runBlocks(
     shell,
