@@ -39,6 +39,8 @@ export interface DesiredState {
 export type DesiredSnapshot = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> & {
   /** The amount by which the revision is raised. */
   raise?: number
+  /** `file` is a path on the host, so nothing is uploaded. */
+  isOnHost?: true
 }
 
 export interface RemovedMember {

@@ -35,6 +35,7 @@ export async function connectAll(
   options: ConnectOptions & {
     concurrency: number
     timeoutMsOf?: (name: string) => number
+    onConnection?: ((name: string, connection: Connection) => void) | undefined
   },
 ): Promise<Map<string, Connection>> {
   const limit = pLimit(options.concurrency)
@@ -48,13 +49,12 @@ export async function connectAll(
   const byTransport = logins()
   const outcomes = await Promise.allSettled(
     [...targets].map(([name, places]) =>
-      limit(async (): Promise<[string, Connection]> => [
-        name,
-        await connectBy(byTransport, places, name, {
-          ...asking,
-          timeoutMs: options.timeoutMsOf?.(name) ?? options.timeoutMs,
-        }),
-      ]),
+      limit(async (): Promise<[string, Connection]> => {
+        const timeoutMs = options.timeoutMsOf?.(name) ?? options.timeoutMs
+        const connection = await connectBy(byTransport, places, name, { ...asking, timeoutMs })
+        options.onConnection?.(name, connection)
+        return [name, connection]
+      }),
     ),
   )
   const failed = outcomes.find((outcome) => outcome.status === 'rejected')

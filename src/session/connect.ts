@@ -17,14 +17,18 @@ export interface Connecting {
   attempts?: Attempts
   /** Allows questions of the server, such as for a second factor. By default, they are allowed if there is a terminal. */
   isAttended?: boolean
+  /** Hosts that the user has declared dead. The command does not wait long for them. */
+  dead?: readonly NodeName[] | undefined
+  onConnection?: (name: NodeName, connection: Connection) => void
 }
 
 /** `places`: all SSH addresses of nodes that may have other addresses than in the inventory. */
 export async function connectToAll(
   cluster: Cluster | (Machines & Pick<Cluster, 'concurrency'>),
   places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
-  { command, options, emit, ask, reveal, signal, attempts, isAttended = process.stdin.isTTY }: Connecting,
+  connecting: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
+  const { options, emit, ask, reveal, signal, attempts, onConnection, isAttended = process.stdin.isTTY } = connecting
   const { connectAll } = await import('../host/connect.ts')
   // Without a terminal, an unknown host key is rejected.
   const mayAccept = options.acceptNewHostKeys === true || process.stdin.isTTY
@@ -35,8 +39,8 @@ export async function connectToAll(
       concurrency: cluster.concurrency,
       signal,
       timeoutMs: cluster.timeouts.connectMs,
-      timeoutMsOf: (name: string) =>
-        Math.min(timeoutsOf(cluster, name).connectMs, shortTimeoutsMs[command] ?? Infinity),
+      timeoutMsOf: (name: string) => connectTimeoutMs(cluster, name, connecting),
+      onConnection,
       revealSecret: reveal,
       ...(attempts && { attempts }),
       ...(isAttended && {
@@ -58,6 +62,29 @@ export async function connectToAll(
   return lendingPasswords({ cluster, connections, reveal, signal })
 }
 
+/** Connects to all hosts, but waits only for those that are not declared dead. The others appear in `connections` before `all` resolves. */
+export async function connectToLiving(
+  cluster: Cluster,
+  places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
+  connecting: Connecting,
+): Promise<{ connections: Map<string, Connection>; all: Promise<void> }> {
+  const connections = new Map<string, Connection>()
+  const living = cluster.nodes.filter(({ name }) => connecting.dead?.includes(name) !== true)
+  // A host can borrow the password of root only from hosts that are connected.
+  const beginsEarly = living.length < cluster.nodes.length && cluster.auth?.root === undefined
+  const ofLiving = Promise.withResolvers<void>()
+  const onConnection = (name: NodeName, connection: Connection): void => {
+    connections.set(name, connection)
+    if (beginsEarly && living.every((node) => connections.has(node.name))) ofLiving.resolve()
+  }
+  const all = connectToAll(cluster, places, { ...connecting, onConnection }).then((inOrder) => {
+    connections.clear()
+    for (const [name, connection] of inOrder) connections.set(name, connection)
+  })
+  await Promise.race([all, ofLiving.promise])
+  return { connections, all }
+}
+
 /** Returns a function that replaces one of these connections. It does not repeat a login whose password was refused. */
 export function reconnecting(cluster: Cluster, connections: Map<string, Connection>, connecting: Connecting) {
   let attempts: Attempts | undefined
@@ -68,6 +95,13 @@ export function reconnecting(cluster: Cluster, connections: Map<string, Connecti
     for (const [, connection] of await connectToAll(alone, undefined, { ...connecting, attempts }))
       connections.set(name, connection)
   }
+}
+
+function connectTimeoutMs(cluster: Machines, name: NodeName, { command, dead }: Connecting): number {
+  const { connectMs } = timeoutsOf(cluster, name)
+  // A longer limit than the default shows that hosts are slow, and a slow host must not count as dead.
+  const isDead = dead?.includes(name) === true && connectMs <= 20_000
+  return Math.min(connectMs, isDead ? 5000 : (shortTimeoutsMs[command] ?? Infinity))
 }
 
 /** These commands do not wait long for a host that is switched off. */

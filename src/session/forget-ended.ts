@@ -12,15 +12,19 @@ import { managedBy } from '../observe/ownership.ts'
 
 /**
  * Forgets members of ended clusters that are stopped now, so that later commands do not warn about them. Returns a problem for each member
- * that `recover` has left out: an error if it is back, otherwise a warning.
+ * that `recover` has left out: an error if it is back, otherwise a warning. `silent`: those that the command has just waited for.
  */
 export async function forgetStopped(
   session: Pick<Session, 'cluster' | 'state' | 'reveal' | 'signal'>,
+  silent: readonly RecordedMember[] = [],
 ): Promise<Problem[]> {
   const { cluster } = session
   const store = await session.state.openPki()
   const ended = endedMembersOf(cluster, store)
-  const states = await observeEnded(session, ended)
+  const states = await observeEnded(
+    session,
+    ended.filter((member) => !silent.some((each) => isSamePlace(each, member))),
+  )
   const stopped = ended.filter((member) => states.get(member) === 'stopped')
   // If `pki/` cannot be written, later commands warn again, but this one can continue.
   if (stopped.length > 0)

@@ -16,7 +16,7 @@ import { errorJson, exitCodeOf } from '../ui/errors.ts'
 import { asksForChanges } from '../ui/phrases.ts'
 import { chooseRenderer, openRenderer, silentUntilChange } from '../ui/renderer.ts'
 import { openRunLog, type RunLog } from '../ui/run-log.ts'
-import { closeAll, connectToAll, reconnecting, unreachable } from './connect.ts'
+import { closeAll, connectToLiving, reconnecting, unreachable } from './connect.ts'
 import { onInterrupt } from './interrupt.ts'
 import { isUnfinished, liveRun } from './live-run.ts'
 import { narrowed } from './inventory/find-node.ts'
@@ -59,6 +59,8 @@ export interface EventSessionOptions {
   printsHostOutput?: true
   /** The command may leave out nodes, and warns of the number of members itself. */
   countsMembers?: true
+  /** Hosts that the user has declared dead. The work begins without them, and must await `connected` before it decides anything. */
+  dead?: readonly NodeName[]
   /**
    * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It may include nodes
    * that are no longer in the inventory.
@@ -74,10 +76,11 @@ export async function withSession(
     silentUnlessChanging = false,
     printsHostOutput,
     countsMembers,
+    dead,
     reachAlso,
   }: EventSessionOptions,
   options: ChangeOptions,
-  work: (session: Session, reconnect: Reconnect) => Promise<ExitCode>,
+  work: (session: Session, reconnect: Reconnect, connected: Promise<void>) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const begunMs = performance.now()
   const interruption = new AbortController()
@@ -123,14 +126,17 @@ export async function withSession(
     // Read-only commands do not repeat them.
     if (command === 'plan' || asksForChanges(command))
       for (const message of warnings.filter((each) => !later.includes(each))) emit({ type: 'warning', message })
-    const connecting = { command, options, emit, ask, reveal, signal }
-    connections = new Map(await connectToAll(cluster, await reachAlso?.({ cluster, state }), connecting))
+    const connecting = { command, options, emit, ask, reveal, signal, dead }
+    const living = await connectToLiving(cluster, await reachAlso?.({ cluster, state }), connecting)
+    connections = living.connections
     const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const fence = { dir: layoutOf(cluster).lockDir, token: randomBytes(16).toString('hex'), holder }
     const session = { cluster, state, connections, emit, ask, reveal, signal, fence, on, answer, ...progress }
-    code = await work(session, reconnecting(cluster, connections, connecting)).catch(async (error: unknown) => {
-      throw (isUnfinished(error) && (await liveRun(session))) || error
-    })
+    code = await work(session, reconnecting(cluster, connections, connecting), living.all).catch(
+      async (error: unknown) => {
+        throw (isUnfinished(error) && (await liveRun(session))) || error
+      },
+    )
   } catch (error) {
     failure = { error: signal.aborted ? signal.reason : await withLines(error) }
     code = exitCodeOf(failure.error)

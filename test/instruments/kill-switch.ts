@@ -20,8 +20,9 @@ function writeAndCount(this: typeof process.stdout, ...args: Parameters<typeof w
 
 process.stdout.write = writeAndCount as typeof write
 
-function finder({ KILL_AT, KILL_AT_STEP, KILL_EXCEPT }: NodeJS.ProcessEnv): (piece: string) => unknown {
+function finder({ KILL_AT, KILL_AT_STEP, KILL_AFTER, KILL_EXCEPT }: NodeJS.ProcessEnv): (piece: string) => unknown {
   if (KILL_AT_STEP !== undefined) return stepOf(KILL_AT_STEP)
+  if (KILL_AFTER !== undefined) return firstEvent((event) => new RegExp(KILL_AFTER).test(JSON.stringify(event)))
   if (KILL_EXCEPT === undefined) return nthEvent(Number(KILL_AT))
   const momentOf = newMoments(JSON.parse(KILL_EXCEPT) as Hit)
   return firstEvent((event) => momentOf(event) !== undefined)

@@ -15,6 +15,8 @@ export interface RunOptions {
   killAt?: number
   /** Stops the run when this step of an operation begins. */
   killAtStep?: OperationStep
+  /** Stops the run at the first event whose JSON matches this regular expression. */
+  killAfter?: string
   /** Stops the run at its first moment that is none of these. */
   killExcept?: Hit
   /** The default is SIGKILL. */
@@ -44,14 +46,15 @@ export interface Run {
 }
 
 export function runEtcdDeploy(args: string[], options: RunOptions): Promise<Run> {
-  const { killAt, killAtStep, killExcept, whileStopped, timeoutMs } = options
+  const { killAt, killAtStep, killAfter, killExcept, whileStopped, timeoutMs } = options
   const signal = whileStopped === undefined ? (options.signal ?? 'SIGKILL') : 'SIGSTOP'
-  const isKilled = (killAt ?? killAtStep ?? killExcept) !== undefined
+  const isKilled = (killAt ?? killAtStep ?? killAfter ?? killExcept) !== undefined
   if (isKilled && !args.includes('--json')) throw new Error('the kill switch reads the events of --json')
   const preload = isKilled ? ['--import', killSwitch] : []
   const at = {
     KILL_AT: killAt?.toString(),
     KILL_AT_STEP: killAtStep,
+    KILL_AFTER: killAfter,
     KILL_EXCEPT: killExcept && JSON.stringify(killExcept),
   }
   const kill = isKilled ? { ...at, KILL_SIGNAL: signal } : {}

@@ -2,6 +2,7 @@ import { runScript, type ScriptResult } from '../../../engine/run-script.ts'
 import { programSettings, restoreTest, assignments } from '../job/texts.ts'
 import { bytesContent } from '../../../desired/file.ts'
 import { hostOf } from '../../../engine/observe.ts'
+import { scriptFailure } from '../../../engine/script-failure.ts'
 import { task } from '../../../engine/task.ts'
 import { DeployError, specificCode } from '../../../base/errors.ts'
 import { keysHashOf } from '../../../etcd/snapshot/snapshot-status.ts'
@@ -51,28 +52,52 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
   })
 }
 
-/** Throws only for a bad file: a host that cannot test must not keep a cluster from coming back. */
-export async function testBeforeRestore(session: Session, tested: Tested): Promise<void> {
+/** Throws only for a bad file: a host that cannot test must not keep a cluster from coming back. Returns false then. */
+export async function testBeforeRestore(session: Session, tested: Tested): Promise<boolean> {
   try {
     session.emit({ type: 'note', message: await testRestore(session, tested) })
+    return true
   } catch (error) {
     if (!(error instanceof CannotTest)) throw error
     session.emit({ type: 'warning', code: specificCode(error), host: error.host, message: error.message })
+    return false
   }
 }
+
+/** Starts a throwaway etcd with the database of a stopped member, in the directory `work`, and hashes its keys and values. */
+export function hashDatabase(
+  session: Session,
+  { host, path, revision, work }: { host: string; path: string; revision: number; work: string },
+): Promise<{ hash: number; compacted: number; keys: number }> {
+  const what = `hash the keys of ${host}`
+  return task(session.emit, { id: `hash-${host}`, what }, async () => {
+    const program = { text: hashing, settings: { revision: String(revision), work } }
+    const result = await runTest(session, { host, path }, what, program)
+    const [, hash, compacted, keys] = /^(\d+) (\d+) (\d+)$/m.exec(result.stdout) ?? []
+    if (result.code !== 0 || hash === undefined) throw new DeployError(scriptFailure(host, what, result))
+    return { hash: Number(hash), compacted: Number(compacted), keys: Number(keys) }
+  })
+}
+
+const hashing = shellFile(import.meta.url, './hash-database.sh')
 
 /** The exit code of test.sh. */
 const badFile = 65
 
-async function runTest(session: Session, tested: Tested, what: string): Promise<ScriptResult> {
+async function runTest(
+  session: Session,
+  tested: Tested,
+  what: string,
+  program = { text: restoreTest(session.cluster), settings: {} },
+): Promise<ScriptResult> {
   const { cluster, connections, signal } = session
   const { host } = tested
   const programs = await missingPrograms(session, host, folder)
   const paths = Object.fromEntries(programs.map(({ path }) => [path.slice(folder.length + 1), path]))
   const ofBackups = 'path' in tested ? { directory: cluster.backup?.directory ?? '' } : {}
-  const settings = { ...paths, ...certificatePaths, ...ofBackups, ...(await reference(tested)) }
+  const settings = { ...paths, ...certificatePaths, ...ofBackups, ...(await reference(tested)), ...program.settings }
   const files = [
-    secret('test.sh', restoreTest(cluster)),
+    secret('test.sh', program.text),
     secret('settings', programSettings(cluster) + assignments(settings)),
     ...(await certificates()),
     ...programs,

@@ -8,8 +8,7 @@ import { isHealthy, memberList, memberOfNode } from '../../../observe/members.ts
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
 import { checkSameMembers } from '../restore/situation.ts'
 import { namesOf } from '../restore/members.ts'
-import { startOver } from '../restore/form.ts'
-import type { Restoration } from '../restore/recorded.ts'
+import { startOver, type Restoration } from '../restore/recorded.ts'
 
 /** No flag overrides this check: a second cluster beside a working one would split the writes of the clients. */
 export function checkNoLeader({ service }: Cluster, observed: ObservedState): Problem[] {

@@ -1,16 +1,11 @@
 import type { ExitCode } from '../../../base/errors.ts'
-import { observeHosts } from '../../../observe/hosts.ts'
-import { runOperation, type OperationOptions } from '../../../session/operation/run.ts'
-import { keepingOldCluster, remainderOf } from '../restore/old-cluster.ts'
-import { withSession } from '../../../session/session.ts'
-import { planRecovery } from './plan.ts'
 import { recoverName } from '../operation-names.ts'
+import { remainderForRecover } from '../restore/old-cluster.ts'
+import { runRestoration, type RestorationOptions } from '../restore/run.ts'
+import { planRecovery } from './plan.ts'
 
-export interface RecoverOptions extends OperationOptions {
-  /** Names of members, separated by commas. */
-  gone?: string
+export interface RecoverOptions extends RestorationOptions {
   from?: string
-  skipHashCheck?: true
 }
 
 /**
@@ -18,14 +13,10 @@ export interface RecoverOptions extends OperationOptions {
  * used: it keeps the cluster ID, and some releases drop applied entries with it (etcd issue 14009).
  */
 export function recover(options: RecoverOptions): Promise<ExitCode> {
-  const name = recoverName
-  return withSession({ command: name, countsMembers: true }, options, (session) =>
-    runOperation(session, options, {
-      name,
-      cancellation: keepingOldCluster(session),
-      observe: () => observeHosts(session),
-      suspend: remainderOf,
-      decide: (found) => planRecovery(session, options, found),
-    }),
-  )
+  return runRestoration(options, {
+    command: recoverName,
+    name: recoverName,
+    suspend: remainderForRecover,
+    plan: (session, found) => planRecovery(session, options, found),
+  })
 }

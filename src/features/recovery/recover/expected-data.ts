@@ -16,7 +16,7 @@ export async function expectedData(
   const usable = sources.filter(({ name, isOfOtherCluster }) =>
     from === undefined ? isOfOtherCluster !== true : name === from,
   )
-  const survivors = usable.filter(({ kind }) => kind === 'survivor').map(({ name }) => name)
+  const survivors = usable.filter(({ kind, data }) => kind === 'survivor' && data === undefined).map(({ name }) => name)
   const [first] = usable
   if (survivors.length === 0 && first !== undefined) return readable(session, first)
   const hosts = survivors.flatMap((name) => reached(observed, name) ?? [])

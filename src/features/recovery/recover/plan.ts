@@ -9,7 +9,7 @@ import { firstProblems } from '../../../preflight/first-problems.ts'
 import { abortLine } from '../../../preflight/unfinished.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { forgetStopped, reportGone } from '../../../session/forget-ended.ts'
-import type { Found, Plan } from '../../../session/operation/run.ts'
+import type { Plan } from '../../../session/operation/run.ts'
 import { namedInventory } from '../../../session/options.ts'
 import { checkGone, checkSilent, confirmGone, namedGone } from '../restore/gone.ts'
 import { checkOldMembers, warnOfReplaced } from '../restore/old-cluster.ts'
@@ -17,6 +17,7 @@ import { checkRestore } from '../restore/checks.ts'
 import { checkSameCa, presentClusterId, updateOlderPki } from '../restore/older-pki.ts'
 import { formCluster } from '../restore/form.ts'
 import {
+  finishOnController,
   goneOption,
   isRaised,
   recordOf,
@@ -29,30 +30,39 @@ import { namesOf } from '../restore/members.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
+import type { Reading } from '../restore/run.ts'
 import { situationOf, type Situation } from '../restore/situation.ts'
 import type { Session } from '../../../session/session.ts'
 import { checkHostsAreLeft, checkNoLeader, checkQuorumIsLost, checkSameRecovery, checkStillStopped } from './checks.ts'
 import { noChoice, sourceText } from './choose.ts'
 import type { RecoverOptions } from './command.ts'
 import { expectedData } from './expected-data.ts'
-import { findSources, takeNewest } from './sources.ts'
+import { lostRestore } from './after-lost-restore.ts'
+import { findSources } from './sources.ts'
+import { takeNewest } from './take-newest.ts'
 import { recoverName } from '../operation-names.ts'
 
-export async function planRecovery(whole: Session, options: RecoverOptions, found: Found): Promise<Plan> {
+export async function planRecovery(whole: Session, options: RecoverOptions, read: Reading): Promise<Plan> {
   await refuseLiveRun(whole)
   const store = await whole.state.openPki()
+  const lost = await lostRestore(whole, options, read, store)
+  const found = lost === undefined ? read : { ...read, own: undefined }
   const now = situationOf(whole, found, store, presentClusterId(whole.cluster, found.observed, store))
   const { session, observed, clusterId, survivors, earlier, settled, hasEnded } = now
   if (store === undefined || clusterId === undefined) throw nothingToRecover(whole, options, now)
   const { cluster, emit } = session
   warnOfCount(session, now.gone)
-  const named = namedGone(options)
   const from = options.from ?? earlier?.from
   const command = `etcd-deploy recover${goneOption(now)}${namedInventory(options)}`
   const skipHashCheck = options.skipHashCheck === true
   const unproven = skipHashCheck ? ' --skip-hash-check' : ''
   const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}`
   const record = await recordOf(whole, found, now, { name: recoverName, finish, args: { from } })
+  const { replaced } = restorationOf(record)
+  const attempts = [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
+  // The hosts that an ended attempt has given up may still be on the command line.
+  const givenUp = namesOf(attempts.flatMap(({ gone }) => gone)).filter((name) => !namesOf(now.gone).includes(name))
+  const named = namedGone(options).filter((name) => !givenUp.includes(name))
   return {
     record,
     check: async () => {
@@ -76,24 +86,25 @@ export async function planRecovery(whole: Session, options: RecoverOptions, foun
         await confirmGone(now, named, finish)
         return rescueWrites(now)
       }
-      const search = { observed, clusterId, from, command, skipHashCheck }
+      const search = { observed, clusterId, from, command, skipHashCheck, attempts }
       const sources = await findSources(session, search)
       if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))
         throw noChoice('no host has data or a backup of this cluster', sources, command)
       for (const source of sources) emit({ type: 'note', message: `found ${sourceText(source)}` })
-      refuse(session, await checkRestore(session, await expectedData(session, observed, sources, from)))
+      const expected = await expectedData(session, observed, sources, from)
+      refuse(session, await checkRestore(session, expected))
       warnOfReplaced(session, record)
       warnOfV2Keys(session, observed)
       await confirmGone(now, named, finish)
       if (earlier === undefined) await confirmRecovery(now, from)
       await updateOlderPki(now)
-      const source = await takeNewest(session, sources, search)
-      return { source, raise: await raiseFor(now, source.revision) }
+      const taken = await takeNewest(session, sources, search, expected)
+      return { ...taken, raise: await raiseFor(now, taken.source.revision) }
     },
     ...withoutGoneNodes(whole, now),
     run: (_, about) =>
       formCluster(session, options, about, { moreProblems: (later) => checkStillStopped(later, survivors) }),
-    report: (_, outcome, { intent }) => reportRecovery(session, restorationOf(intent.operation), outcome.observed),
+    report: (_, outcome, { intent }) => reportRecovery(now, restorationOf(intent.operation), outcome.observed),
   }
 }
 
@@ -147,13 +158,14 @@ async function confirmRecovery(
   if (!(await ask.typed(question, cluster.name, '--yes'))) throw notConfirmed()
 }
 
-async function reportRecovery(session: Session, recorded: Restoration, observed: ObservedState): Promise<void> {
+async function reportRecovery(now: Situation, recorded: Restoration, observed: ObservedState): Promise<void> {
+  const { session } = now
   const { cluster, emit } = session
-  const { label = '', revision = 0, file = '' } = recorded.source ?? {}
+  const { label = '', revision = 0, file } = recorded.source ?? {}
   reportNewCluster(session, recorded)
   emit({
     type: 'note',
-    message: `the new cluster has the data of ${label}${revisionsText(revision, observed)}; the snapshot is ${file}`,
+    message: `the new cluster has the data of ${label}${revisionsText(revision, observed)}${file === undefined ? '' : `; the snapshot is ${file}`}`,
   })
   emit({
     type: 'warning',
@@ -162,5 +174,7 @@ async function reportRecovery(session: Session, recorded: Restoration, observed:
       'give all clients the new endpoints, and restart those that watch (kube-apiserver, controllers, schedulers)',
     ],
   })
-  reportGone(session, await forgetStopped(session))
+  const { saved, ofGone } = await finishOnController(now, recorded)
+  if (saved !== undefined) emit({ type: 'note', message: `snapshot saved: ${saved}` })
+  reportGone(session, ofGone)
 }

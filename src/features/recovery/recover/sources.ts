@@ -1,36 +1,25 @@
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 
+import { usageError } from '../../../base/errors.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { DeployError, usageError } from '../../../base/errors.ts'
-import {
-  servedRevision,
-  snapshotStatus,
-  snapshotToRestore,
-  type SnapshotToRestore,
-} from '../../../etcd/snapshot/snapshot-status.ts'
 import type { NodeName } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { archivedDataOf } from '../../../observe/archived-data.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
-import { checkRestore } from '../restore/checks.ts'
-import { copyDatabase, copyPath } from '../restore/copy-database.ts'
-import { copyWithChecksum, testFile } from '../restore/test-file.ts'
-import { isRead } from '../restore/snapshot-fits.ts'
-import { LiveSum } from '../restore/live-sum.ts'
-import { survivorsOf } from '../restore/members.ts'
-import type { DataFile } from '../restore/recorded.ts'
-import {
-  backupRemarks,
-  fetchTested,
-  newestGood,
-  readBackups,
-  unpackedSnapshot,
-  type BackupJson,
-} from '../../backups/api.ts'
 import type { Session } from '../../../session/session.ts'
-import { withLocks } from '../../../session/with-locks.ts'
-import { chooseSource, sourceText, type Source } from './choose.ts'
-import { settleSurvivors } from './survivors.ts'
+import { backupRemarks, newestGood, readBackups, unpackedSnapshot, type BackupJson } from '../../backups/api.ts'
+import { examineDatabases } from '../on-hosts/examine-databases.ts'
+import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
+import { copyPath } from '../restore/copy-database.ts'
+import { backupData, readSnapshot, revisionOf, type Data } from '../restore/data.ts'
+import { largestDatabase } from '../restore/database-sizes.ts'
+import { survivorsOf } from '../restore/members.ts'
+import type { Restoration } from '../restore/recorded.ts'
+import { isRead } from '../restore/snapshot-fits.ts'
+import { copyWithChecksum, testFile } from '../restore/test-file.ts'
+import type { Source } from './choose.ts'
 
 export interface Search {
   observed: ObservedState
@@ -39,129 +28,105 @@ export interface Search {
   skipHashCheck: boolean
   /** The command line without `--from`. */
   command: string
+  /** Unfinished restores through one member that cannot be completed. */
+  attempts: readonly Pick<Restoration, 'clusterId' | 'survivors'>[]
 }
 
-export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; snapshot?: SnapshotToRestore }
+export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; data?: Data }
 
 /** Lists the survivors, the newest backups of this and the previous cluster, and the source that the user has named. Changes no host. */
-export async function findSources(
-  session: Session,
-  { observed, clusterId, from, skipHashCheck }: Search,
-): Promise<Found[]> {
-  const { cluster } = session
-  const survivors = survivorsOf(cluster, observed).map((name): Found => {
-    const revision = reached(observed, name)?.etcd?.status?.revision
-    return { kind: 'survivor', name, label: name, revision: revision === undefined ? undefined : Number(revision) }
-  })
-  const all = cluster.backup === undefined ? [] : await readBackups(session)
-  const own = newestGood(all, clusterId)
-  // Right after a restore, the backups of the previous cluster may be the only ones.
-  const previous = newestGood(all.filter((backup) => backup.clusterId !== clusterId))
-  const backups = all
-    .filter((backup) => backup === own || backup === previous || backup.name === from)
-    .map((backup): Found => {
-      const { name, revision, keys } = backup
-      const isOfOtherCluster = backup.clusterId !== clusterId
-      const label = `backup ${name}${isOfOtherCluster ? ' of an earlier cluster' : ''}`
-      return {
-        kind: 'backup',
-        name,
-        label,
-        revision,
-        keys,
-        isOfOtherCluster,
-        backup,
-        remarks: backupRemarks(backup, all),
-      }
-    })
-  const found = [...survivors, ...backups]
+export async function findSources(session: Session, search: Search): Promise<Found[]> {
+  const { clusterId, from, skipHashCheck } = search
+  const survivors = await survivorsWithData(session, search)
+  const found = [...survivors, ...(await renamedData(session, search, survivors)), ...(await backups(session, search))]
   if (from === undefined || found.some(({ name }) => name === from)) return found
   if (existsSync(from))
-    return [...found, await localFile(from, copyPath(session, clusterId, 'unpacked'), skipHashCheck)]
+    return [...found, await localFile(session, from, copyPath(session, clusterId, 'unpacked'), skipHashCheck)]
   throw usageError(`--from ${from}: no survivor, backup or file has this name`, [
     ...found.map(({ name }) => `--from ${name}`),
     '--from FILE, for a snapshot on the controller',
   ])
 }
 
-/** Stops the survivors, compares their data with the other sources, and brings the chosen data to the controller. */
-export async function takeNewest(whole: Session, found: readonly Found[], search: Search): Promise<DataFile> {
-  const { emit } = whole
-  const { observed, clusterId, from, command } = search
-  return withLocks(whole, async (session) => {
-    const doubts = await settleSurvivors(session, observed)
-    const copied = found
-      .filter(({ kind, name }) => kind === 'survivor' && (from ?? name) === name)
-      .map(({ name }) => name)
-    const copyOf = (name: NodeName): string => copyPath(session, clusterId, name)
-    for (const name of copied) await copyDatabase(session, name, copyOf(name))
-    const sources = await Promise.all(
-      found.map(async (source) =>
-        copied.includes(source.name)
-          ? { ...source, doubt: doubts.get(source.name), ...(await readCopy(copyOf(source.name))) }
-          : source,
-      ),
-    )
-    const chosen = chooseSource(sources, from, command)
-    for (const source of sources)
-      emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${sourceText(source)}` })
-    for (const name of copied) if (name !== chosen.name) rmSync(copyOf(name))
-    const snapshot = chosen.snapshot ?? (await readable(session, chosen))
-    const problems = await checkRestore(session, snapshot)
-    if (copied.length > 0 && problems.some(({ warning }) => warning !== true))
-      emit({
-        type: 'warning',
-        message: 'the survivors stay stopped, with their data in place',
-        next: ['to start them without a recovery: etcd-deploy up'],
-      })
-    refuse(session, problems)
-    return { label: chosen.label, file: snapshot.file, sha256: snapshot.sha256, revision: revisionOf(snapshot) }
-  })
-}
-
-/** Tests a file, or fetches and tests a backup. The source keeps the result, so that a backup is fetched only once. */
-export async function readable(session: Session, source: Found): Promise<SnapshotToRestore> {
-  const { name, backup, remarks = [], snapshot } = source
-  if (snapshot !== undefined) {
-    await testFile(session, snapshot)
-    return snapshot
+/** Tests a file or a backup. The source keeps the result, so that this happens only once for a backup. */
+export async function readable(session: Session, source: Found): Promise<Data> {
+  const { name, backup, remarks = [], data } = source
+  if (data !== undefined) {
+    // A large file is tested after its only upload.
+    if (!('onHost' in data) && !staysOnHosts(session.cluster, data)) await testFile(session, data)
+    return data
   }
   if (backup === undefined) throw new Error(`${name} is no backup`)
   refuse(session, remarks)
-  source.snapshot = await snapshotToRestore(await fetchTested(session, backup), {})
-  if (!isRead(source.snapshot)) await testFile(session, source.snapshot)
-  return source.snapshot
+  source.data = await backupData(session, backup)
+  if (!('onHost' in source.data) && !isRead(source.data)) await testFile(session, source.data)
+  return source.data
 }
 
-async function read(file: string): Promise<Pick<Found, 'snapshot' | 'revision' | 'keys' | 'sum'>> {
-  const live = new LiveSum()
-  const snapshot = await snapshotStatus(file, { onRevision: live.add })
-  return { snapshot, revision: servedRevision(snapshot), keys: snapshot.totalKeys, sum: live.sum }
+async function survivorsWithData(session: Session, { observed, clusterId, attempts }: Search): Promise<Found[]> {
+  const wereJoining = attempts.some((attempt) => attempt.clusterId !== clusterId)
+  const found = survivorsOf(session.cluster, observed).map(async (name): Promise<Found[]> => {
+    if (wereJoining && (await isEmptyLearner(session, name))) return []
+    const revision = reached(observed, name)?.etcd?.status?.revision
+    return [{ kind: 'survivor', name, label: name, revision: revision === undefined ? undefined : Number(revision) }]
+  })
+  return (await Promise.all(found)).flat()
 }
 
-async function readCopy(file: string): Promise<Pick<Found, 'snapshot' | 'revision' | 'keys' | 'sum' | 'doubt'>> {
-  try {
-    return await read(file)
-  } catch (error) {
-    if (!(error instanceof DeployError)) throw error
-    return { revision: undefined, doubt: `its database cannot be read (${error.message})` }
-  }
+/** A learner has an empty database until all data has arrived. */
+async function isEmptyLearner(session: Session, name: NodeName): Promise<boolean> {
+  const { totalSizeBytes = 0 } = await largestDatabase(session, [name])
+  if (totalSizeBytes >= 2 ** 20) return false
+  session.emit({ type: 'note', message: `${name} has not received the data of the cluster` })
+  return true
+}
+
+/** The data of the other survivors, which an attempt has renamed before it lost its first member. */
+async function renamedData(session: Session, search: Search, live: readonly Found[]): Promise<Found[]> {
+  const { cluster } = session
+  const places = cluster.nodes.flatMap(({ name: host }) => {
+    const [on, attempt] = [
+      reached(search.observed, host),
+      search.attempts.find((each) => each.survivors.includes(host)),
+    ]
+    const [folder] = on === undefined ? [] : archivedDataOf(clusterOn(cluster, host), on)
+    if (folder === undefined || attempt === undefined || live.some(({ name }) => name === host)) return []
+    return [{ host, path: `${folder}/snap/db`, isOfOtherCluster: attempt.clusterId !== search.clusterId }]
+  })
+  const examined = await examineDatabases(session, places)
+  return places.flatMap(({ host, isOfOtherCluster }, index): Found[] => {
+    const result = examined[index]
+    const label = `renamed data of ${host}${isOfOtherCluster ? ', of an earlier cluster' : ''}`
+    return result === undefined || 'broken' in result
+      ? []
+      : [{ ...result, kind: 'survivor', name: host, label, isOfOtherCluster }]
+  })
+}
+
+async function backups(session: Session, { clusterId, from }: Search): Promise<Found[]> {
+  const all = session.cluster.backup === undefined ? [] : await readBackups(session)
+  const own = newestGood(all, clusterId)
+  // Right after a restore, the backups of the previous cluster may be the only ones.
+  const previous = newestGood(all.filter((backup) => backup.clusterId !== clusterId))
+  return all
+    .filter((backup) => backup === own || backup === previous || backup.name === from)
+    .map((backup): Found => {
+      const { name, revision, keys } = backup
+      const isOfOtherCluster = backup.clusterId !== clusterId
+      const label = `backup ${name}${isOfOtherCluster ? ' of an earlier cluster' : ''}`
+      const remarks = backupRemarks(backup, all)
+      return { kind: 'backup', name, label, revision, keys, isOfOtherCluster, backup, remarks }
+    })
 }
 
 /** Keeps a copy of a file that is packed or has no checksum, which a resumed run needs. */
-async function localFile(name: string, copy: string, skipHashCheck: boolean): Promise<Found> {
+async function localFile(session: Session, name: string, copy: string, skipHashCheck: boolean): Promise<Found> {
   const { path, remove } = await unpackedSnapshot(name)
   try {
-    const given = await snapshotToRestore(path, { skipHashCheck })
-    const snapshot = path === name && given.isProven ? given : await copyWithChecksum(given, copy)
-    const keys = snapshot.totalKeys ?? null
-    return { kind: 'file', name, label: resolve(name), snapshot, revision: revisionOf(snapshot), keys }
+    const given = await readSnapshot(session, path, { skipHashCheck })
+    const data = path === name && given.isProven ? given : await copyWithChecksum(given, copy)
+    return { kind: 'file', name, label: resolve(name), data, revision: revisionOf(data), keys: data.totalKeys ?? null }
   } finally {
     await remove()
   }
-}
-
-/** Returns 0 for a file that only etcd's own tools can read. */
-function revisionOf({ file, revision, totalSizeBytes }: SnapshotToRestore): number {
-  return revision === undefined || totalSizeBytes === undefined ? 0 : servedRevision({ file, revision, totalSizeBytes })
 }

@@ -1,4 +1,7 @@
 import type { EtcdChange } from '../../../desired/state.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
+import { parseEndpointStatus } from '../../../etcd/etcdctl-output.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { scriptFailure } from '../../../engine/script-failure.ts'
 import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
@@ -6,7 +9,7 @@ import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { memberAccess } from '../../../observe/etcdctl-shell.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { hasWholeMember } from '../../../observe/member-data.ts'
-import { reached, type ObservedState } from '../../../observe/state.ts'
+import { reached, withHost, type ObservedState } from '../../../observe/state.ts'
 import { unreachableHosts } from '../../../session/hosts-provider.ts'
 import { applyWave, stopMembers, throwAll } from '../restore/stop-members.ts'
 import { databaseOf } from '../restore/copy-database.ts'
@@ -36,13 +39,32 @@ export async function settleSurvivors(session: Session, before: ObservedState): 
   })
   throwAll((await applyWave(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
   // The members that were started may have found a leader, and the network may have healed during the questions.
-  const observed = await observeHosts(session)
+  const observed = (starts.length === 0 && (await stillLeaderless(session, before))) || (await observeHosts(session))
   refuse(session, [...unreachableHosts(cluster, observed), ...checkNoLeader(cluster, observed)])
   for (const name of survivors)
     if (reached(observed, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)
       doubts.set(name, 'it reports the alarm CORRUPT')
   await stopMembers(session, observed, starts.length === 0 ? 1 : 2)
   return doubts
+}
+
+/** Returns the state with a fresh status of each survivor, if all report that they have no leader. A full reading would wait for one. */
+async function stillLeaderless(session: Session, before: ObservedState): Promise<ObservedState | undefined> {
+  const { cluster, connections, signal } = session
+  const options = { what: 'ask the member for its leader', signal, timeoutMs: 15_000 }
+  const survivors = cluster.nodes.filter(({ name }) => survivorsOf(cluster, before).includes(name))
+  const answers = await Promise.all(
+    survivors.map(async (node) => {
+      const script = { text: askStatus, args: memberAccess(cluster, node) }
+      const { stdout } = await runScript(hostOf(connections, node.name), script, options)
+      return { name: node.name, status: parseEndpointStatus(stdout) }
+    }),
+  )
+  if (answers.some(({ status }) => status === undefined || status.leader !== undefined)) return undefined
+  return answers.reduce(
+    (state, { name, status }) => withHost(state, name, ({ etcd }) => ({ etcd: etcd && { ...etcd, status } })),
+    before,
+  )
 }
 
 function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdChange {
@@ -68,4 +90,5 @@ function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdC
 /** etcd commits its database every 100 ms while it applies entries. */
 const quietS = 3
 const exitCannotRun = 7
+const askStatus = shellFile(import.meta.url, './ask-status.sh')
 const applyLog = shellFile(import.meta.url, './apply-log.sh')

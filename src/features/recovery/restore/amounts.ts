@@ -2,6 +2,6 @@
 export const leastRaise = 1_000_000_000
 
 /** A host holds the snapshot and the restored database at once, and needs space for the first files of the write-ahead log. */
-export function kibToRestore(sizeBytes: number): number {
-  return Math.ceil((2 * sizeBytes) / 1024) + 256 * 1024
+export function kibToRestore(sizeBytes: number, copies = 2): number {
+  return Math.ceil((copies * sizeBytes) / 1024) + 256 * 1024
 }

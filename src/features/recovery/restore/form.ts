@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs'
 
+import type { DesiredSnapshot } from '../../../desired/state.ts'
 import { endIntent } from '../../../engine/intent.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import type { Outcome } from '../../../engine/run-context.ts'
 import { DeployError, DeployErrors, refusedError } from '../../../base/errors.ts'
-import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
+import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { endMembers } from '../../cluster/api.ts'
 import type { RunAbout } from '../../../session/operation/run.ts'
@@ -13,16 +14,20 @@ import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
 import { runStages, warnOfUnfinished } from '../../../session/run-stages.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
+import { findSource } from '../on-hosts/first-member.ts'
+import { formThroughFirst } from '../on-hosts/form.ts'
+import { removeUploads } from '../on-hosts/upload.ts'
+import { readSnapshot } from './data.ts'
 import { proveWrites } from './prove-writes.ts'
-import { restorationOf, type DataFile } from './recorded.ts'
+import { restorationOf, startOver, type DataFile } from './recorded.ts'
 import { endAbandoned } from './start-over.ts'
 import { binariesForRestore } from './binaries.ts'
 import { highestRevision } from '../../../observe/highest-revision.ts'
 import { afterRun } from '../../../session/after-run.ts'
 
-interface Forming {
+interface Extras {
   /** The source, if the command has read it already. */
-  snapshot?: SnapshotToRestore
+  snapshot?: SnapshotToRestore | undefined
   /** Further reasons not to end the old cluster. */
   moreProblems?: (observed: ObservedState) => Problem[]
 }
@@ -32,31 +37,30 @@ export async function formCluster(
   session: Session,
   options: ChangeOptions,
   about: RunAbout,
-  { snapshot, moreProblems }: Forming,
+  { snapshot, moreProblems }: Extras,
 ): Promise<Outcome<ObservedState>> {
   const { intent } = about
-  const { source, rescued, raise } = restorationOf(intent.operation)
-  const data =
-    rescued === undefined && snapshot !== undefined ? snapshot : await recordedData(intent.operation, rescued ?? source)
-  const restores = { ...data, ...(raise !== undefined && { raise }) }
+  const { onHost } = restorationOf(intent.operation)
+  const restores = onHost === undefined ? await dataForAll(session, intent.operation, snapshot) : undefined
   await endEarlier(session, intent.operation, moreProblems).catch(async (error: unknown) => {
     if (!session.signal.aborted) await warnOfUnfinished(session)
     throw error
   })
 
+  const running = { ...about, getBinaries: binariesForRestore, intent: { ...intent, stays: true } } as const
+  if (onHost !== undefined) await formThroughFirst({ session, options, running, source: onHost })
   const { default: playbook } = await import('../../../../playbooks/up.ts')
-  const running = {
-    ...about,
+  const outcome = await runStages(session, playbook.stages, options, {
+    ...running,
     may: 'form',
-    restores,
-    getBinaries: binariesForRestore,
-    intent: { ...intent, stays: true },
-  } as const
-  const outcome = await runStages(session, playbook.stages, options, running)
+    ...(restores && { restores }),
+  })
   await (await session.state.openPki())?.rememberEtcdRevision(highestRevision(outcome.observed))
 
   const rejection = await withLocks(session, async (locked) => {
-    const error = await proveWrites(locked, outcome.observed, data.alarms)
+    // A first member has cleared the old alarms already.
+    const error = await proveWrites(locked, outcome.observed, restores === undefined ? 0 : restores.alarms)
+    if (onHost !== undefined) await removeUploads(locked)
     // Also after a rejected write, as the record would block its repair.
     if (intent.stays !== true) await endIntent(intent, contextOf(locked))
     return error
@@ -69,30 +73,42 @@ export async function formCluster(
 async function endEarlier(
   session: Session,
   record: OperationRecord,
-  moreProblems: Forming['moreProblems'],
+  moreProblems: Extras['moreProblems'],
 ): Promise<void> {
-  const { clusterId, gone } = restorationOf(record)
+  const recorded = restorationOf(record)
+  const { clusterId, gone, onHost } = recorded
   const store = await session.state.openPki()
   if (clusterId !== undefined && store?.formed?.clusterId === clusterId) {
+    // The job of its host may have removed an old backup during the questions.
+    if (onHost !== undefined) await findSource(session, onHost, recorded)
     await endMembers(session, clusterId, { moreProblems, isRestoring: true })
     await store.close(new Date(), gone)
-  } else if (gone.length > 0) await endAbandoned(session, gone)
+  } else if (gone.length > 0 && onHost === undefined) await endAbandoned(session, gone)
+}
+
+/** The snapshot that the controller sends to every member. */
+async function dataForAll(
+  session: Session,
+  record: OperationRecord,
+  known: SnapshotToRestore | undefined,
+): Promise<SnapshotToRestore & DesiredSnapshot> {
+  const { source, rescued, raise } = restorationOf(record)
+  const data =
+    rescued === undefined && known !== undefined ? known : await recordedData(session, record, rescued ?? source)
+  return { ...data, ...(raise !== undefined && { raise }) }
 }
 
 async function recordedData(
+  session: Session,
   { controller, finish }: OperationRecord,
-  data: DataFile | undefined,
+  { file = '', sha256 }: Partial<DataFile> = {},
 ): Promise<SnapshotToRestore> {
-  const found = data !== undefined && existsSync(data.file) ? await snapshotToRestore(data.file, {}) : undefined
-  if (found !== undefined && found.sha256 === data?.sha256) return found
+  const found = existsSync(file) ? await readSnapshot(session, file) : undefined
+  if (found !== undefined && found.sha256 === sha256) return found
   throw refusedError({
-    message: `${data?.file} is missing or was changed, but members may already have its data`,
+    message: `${file} is missing or was changed, but members may already have its data`,
     next: [`get the file from ${controller}, or resume there: ${finish}`, startOver('FILE')],
   })
-}
-
-export function startOver(file: string): string {
-  return `or start over: etcd-deploy down, then etcd-deploy snapshot restore ${file}`
 }
 
 /** The cluster serves already, so no delivery fails the command. */

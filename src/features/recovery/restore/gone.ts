@@ -37,7 +37,7 @@ export function checkGone(
     () => checkSilent({ ...whole.cluster, nodes }, all),
     () => checkGoneNames(named, now.gone, now.session.cluster),
     () => checkStillConnected(whole.cluster, all, now.settled === undefined ? now.gone : now.missing),
-    () => checkReallyGone(now),
+    () => checkReallyGone(whole.cluster, now),
   ])
 }
 
@@ -85,17 +85,22 @@ export function checkStillConnected(cluster: Cluster, all: ObservedState, gone: 
 }
 
 /** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
-async function checkReallyGone(now: Situation): Promise<Problem[]> {
+async function checkReallyGone(inventory: Cluster, now: Situation): Promise<Problem[]> {
   const { session, observed, clusterId, hasEnded } = now
   // A member that an earlier run has given up must not keep the new cluster from being completed.
   const gone = now.settled === undefined ? now.gone : now.missing
   const { cluster, connections, signal } = session
   const node = cluster.nodes.find(({ name }) => survivorsOf(cluster, observed).includes(name))
   const others = gone.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
+  const known = now.asked.find((each) => each.through === node?.name && others.every((url) => each.others.has(url)))
   const [states, asked] = await Promise.all([
-    observeEnded(session, gone),
+    // This run has waited for the hosts of the inventory already.
+    observeEnded(
+      session,
+      gone.filter((member) => !isAmong(inventory.nodes, member)),
+    ),
     node && others.length > 0
-      ? askCluster(cluster, { node, host: hostOf(connections, node.name), others }, signal)
+      ? (known ?? askCluster(cluster, { node, host: hostOf(connections, node.name), others }, signal))
       : undefined,
   ])
   return gone.flatMap((member) => {

@@ -11,6 +11,7 @@ import { firstProblems } from '../../../preflight/first-problems.ts'
 import { returnToInventory } from '../../../session/inventory/remove-nodes.ts'
 import type { Cancellation } from '../../../session/operation/abort.ts'
 import type { Session } from '../../../session/session.ts'
+import { removeUploads } from '../on-hosts/upload.ts'
 import { restorationOf } from './recorded.ts'
 import { traitsOf } from '../../../engine/operation-traits.ts'
 
@@ -28,7 +29,15 @@ export function checkOldMembers(cluster: Cluster, observed: ObservedState, clust
  * `pki/`. A restore may have ended the old cluster already, and only its record knows the data.
  */
 export function remainderOf(other: OperationRecord): OperationRecord | 'nothing' | 'in the way' {
-  if (traitsOf(other).formsNewCluster === true) return 'in the way'
+  return traitsOf(other).formsNewCluster === true ? 'in the way' : suspendableOf(other)
+}
+
+/** `recover` also follows a restore whose first members have served, and have lost their quorum. Its plan checks that. */
+export function remainderForRecover(other: OperationRecord): OperationRecord | 'nothing' | 'in the way' {
+  return restorationOf(other).onHost === undefined ? remainderOf(other) : suspendableOf(other)
+}
+
+function suspendableOf(other: OperationRecord): OperationRecord | 'nothing' {
   return [other, other.suspended].find((each) => each && traitsOf(each).isSuspendable) ?? 'nothing'
 }
 
@@ -47,7 +56,8 @@ export function keepingOldCluster(session: Session): Cancellation {
   return {
     replaced: (record) => restorationOf(record).replaced,
     undo: async (record) => {
-      const { gone, edit } = restorationOf(record)
+      const { gone, edit, onHost } = restorationOf(record)
+      if (onHost !== undefined) await removeUploads(session)
       await returnToInventory(session, gone, edit)
       session.emit({ type: 'note', message: 'to start stopped members with their old data: etcd-deploy up' })
     },

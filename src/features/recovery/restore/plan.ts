@@ -1,8 +1,10 @@
 import type { OperationRecord } from '../../../engine/operation.ts'
+import type { Problem } from '../../../engine/problem.ts'
 import { initialCluster } from '../../../etcd/urls.ts'
 import { countWarnings } from '../../../inventory/rules.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { recordedOperation } from '../../../preflight/unfinished.ts'
+import { forgetStopped } from '../../../session/forget-ended.ts'
 import { removeFromInventory } from '../../../session/inventory/remove-nodes.ts'
 import { liveRun } from '../../../session/live-run.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
@@ -10,6 +12,7 @@ import type { Found, Plan } from '../../../session/operation/run.ts'
 import { reportEndpoints } from '../../../session/print-cluster.ts'
 import type { Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
+import { keepCopy } from '../on-hosts/keep-copy.ts'
 import { isAmong, namesOf } from './members.ts'
 import type { Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
@@ -86,6 +89,16 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
       message:
         'this cluster survives no failure: enter more hosts in the inventory, then run etcd-deploy member add NODES',
     })
+}
+
+/** Fetches the promised copy, and reports on the gone hosts. Looks for them again only beside that transfer, as each look costs seconds. */
+export async function finishOnController(
+  { session, missing }: Pick<Situation, 'session' | 'missing'>,
+  { copy }: Restoration,
+): Promise<{ saved: string | undefined; ofGone: Problem[] }> {
+  if (copy === undefined) return { saved: undefined, ofGone: await forgetStopped(session, missing) }
+  const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), forgetStopped(session)])
+  return { saved: isSaved ? copy.to : undefined, ofGone }
 }
 
 /** Older releases cannot raise the revision. Clients cannot have written this much since the start. */

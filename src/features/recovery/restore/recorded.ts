@@ -4,6 +4,8 @@ import type { ReplacedLines } from '../../../inventory/source/replaced-lines.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
 import type { RecordedMember } from '../../../pki/state.ts'
 import { finishLine, nothingChanged, type RecordedOperation } from '../../../session/operation/recorded.ts'
+import type { HostFile } from '../on-hosts/host-file.ts'
+import type { Copy } from '../on-hosts/keep-copy.ts'
 import { survivorsOf } from './members.ts'
 
 /** The arguments in the operation record of `recover` and `snapshot restore`. */
@@ -15,7 +17,11 @@ export type Restoration = {
   /** The members of the new cluster, as `initial-cluster` has them. */
   members: string
   /** The chosen data. Absent in the record that an older release has written for `snapshot restore`. */
-  source?: DataFile
+  source?: Pick<DataFile, 'label' | 'revision'> & Partial<DataFile>
+  /** Where that data lies, if only the member of this host is restored, and the others join it. */
+  onHost?: HostFile | undefined
+  /** Fetched in the end, if nothing has passed the controller before. */
+  copy?: Copy | undefined
   /** The data of a new cluster that had served before it lost a host. It takes the place of `source`. */
   rescued?: DataFile
   /** The amount by which the revision is raised. It must be the same on all members. */
@@ -39,6 +45,10 @@ export interface DataFile {
 
 export function restorationOf({ args }: OperationRecord): Restoration {
   return { gone: [], survivors: [], members: '', ...args }
+}
+
+export function startOver(file: string): string {
+  return `or start over: etcd-deploy down, then etcd-deploy snapshot restore ${file}`
 }
 
 /** Whether every survivor still has its old data in place, so that the old cluster could run again. */

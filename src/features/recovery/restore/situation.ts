@@ -3,16 +3,17 @@ import { refusal, type Problem } from '../../../engine/problem.ts'
 import { initialCluster } from '../../../etcd/urls.ts'
 import { hasQuorum } from '../../../observe/members.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
-import type { ObservedState } from '../../../observe/state.ts'
+import { reached, type ObservedState } from '../../../observe/state.ts'
 import type { RecordedMember } from '../../../pki/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import type { Found } from '../../../session/operation/run.ts'
 import type { Session } from '../../../session/session.ts'
+import { mayHaveServed } from '../on-hosts/lost-members.ts'
 import { isAmong, missingMembers, oldMembers, survivorsOf } from './members.ts'
 import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
+import type { Reading } from './run.ts'
 
 /** What a restore or a recovery finds, also one that resumes. */
-export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'> {
+export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'>, Pick<Reading, 'asked'> {
   /** Only the hosts of the new cluster. */
   session: Session
   observed: ObservedState
@@ -32,14 +33,15 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
 /** `present`: the ID of the cluster that a new operation would replace. */
 export function situationOf(
   whole: Session,
-  { observed: all, own }: Found,
+  { observed: all, own, asked }: Reading,
   store: PkiStore | undefined,
   present: string | undefined,
 ): Situation {
   const earlier = own && restorationOf(own)
   const clusterId = earlier === undefined ? present : earlier.clusterId
   const hasEnded = clusterId === undefined || (earlier !== undefined && store?.formed?.clusterId !== clusterId)
-  const settled = earlier !== undefined && (hasEnded || !isUntouched(whole.cluster, earlier, all)) ? earlier : undefined
+  const hasBegun = earlier !== undefined && (hasEnded || !isUntouched(whole.cluster, earlier, all))
+  const settled = hasBegun && !hasLostSource(earlier, store, all) ? earlier : undefined
   const old = hasEnded || store === undefined ? [] : membersOf(whole, store, all)
   const confirmed = earlier?.gone ?? []
   const missing = missingMembers(whole.cluster, old, all)
@@ -53,9 +55,11 @@ export function situationOf(
     cluster,
     connections: new Map([...whole.connections].filter(([name]) => observed.hosts.has(name))),
   }
-  const survivors = settled?.survivors ?? survivorsOf(cluster, observed)
+  const survivors = hasBegun
+    ? earlier.survivors.filter((name) => settled !== undefined || observed.hosts.has(name))
+    : survivorsOf(cluster, observed)
   const total = Math.max(old.length, survivors.length + gone.length)
-  return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded }
+  return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded, asked }
 }
 
 /** Members with different member lists cannot form a cluster. Only a host that is gone is a reason to start over. */
@@ -74,6 +78,14 @@ export function checkSameMembers(
       startOver,
     ],
   })
+}
+
+/** If the host with the data dies before its member could serve, the source is chosen again. */
+function hasLostSource(earlier: Restoration, store: PkiStore | undefined, observed: ObservedState): boolean {
+  const { onHost } = earlier
+  return (
+    onHost !== undefined && reached(observed, onHost.host) === undefined && !mayHaveServed(earlier, store, observed)
+  )
 }
 
 /** The member list of a cluster with quorum is newer than `pki/`. */

@@ -2,6 +2,7 @@ import { quoteFileName } from '../../../base/quote.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { refusalOn, type Problem } from '../../../engine/problem.ts'
 import { runScript } from '../../../engine/run-script.ts'
+import { uploadDirectory } from '../on-hosts/upload.ts'
 import { kibToRestore } from './amounts.ts'
 import type { HostCluster, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
@@ -52,6 +53,9 @@ async function describe(
   const usage = [...stdout.matchAll(/^(\d+)\t(.*)$/gm)]
     .map(([, kib, name]) => ({ mib: Math.ceil(Number(kib) / 1024), name }))
     .toSorted((a, b) => b.mib - a.mib)
+  // The upload of an interrupted run is used again.
+  const uploadedMiB = usage.find(({ name }) => name === uploadDirectory(cluster, host))?.mib ?? 0
+  if (freeKiB + uploadedMiB * 1024 >= neededKiB) return []
   const entries = path === clusterOn(cluster, host).paths.data ? on.dataEntries : on.walEntries
   const renamed = entries
     .filter((entry) => entry.startsWith('member.'))

@@ -31,6 +31,8 @@ import { stopMembers } from './stop-members.ts'
  */
 export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
   const { session: whole, observed, hasEnded, earlier } = now
+  // Members that join one by one do without a host that dies.
+  if (earlier?.onHost !== undefined) return {}
   const { cluster } = whole
   const served = reachedHosts(observed)
     .filter(([name, on]) => on.files.has(layoutOf(cluster).wasReady) && survivorsOf(cluster, observed).includes(name))

@@ -8,6 +8,7 @@ import type { DesiredSnapshot, EtcdStep } from '../../../desired/state.ts'
 import { kibToRestore, leastRaise } from './amounts.ts'
 import { changeEach } from '../../../steps/host-change.ts'
 import { shellFile } from '../../../base/shell-file.ts'
+import { timeForSize } from '../../../base/time-for-size.ts'
 
 /**
  * Restores the data of every member before the cluster is created. All members use the same file, because etcd does not notice if they
@@ -26,19 +27,19 @@ export const restoreData: EtcdStep = {
       const { data, wal = '' } = own.paths
       // A member that was ready may have voted and accepted writes since. Restoring it again would lose them.
       if (node === undefined || hasWholeMember(own, on) || on.files.has(at.wasReady)) return undefined
-      const neededKiB = String(kibToRestore(restores.sizeBytes))
+      const neededKiB = String(kibToRestore(restores.sizeBytes, restores.isOnHost === true ? 1 : 2))
       const raise = String(restores.raise ?? leastRaise)
       const identity = [host, initialCluster(cluster), formation.token, peerUrl(cluster, node)]
       const options = [`${user}:${group}`, neededKiB, restores.isProven ? '' : 'yes', raise, ...identity]
+      const args = [data, wal, at.etcdctl, at.etcdutl, ...options]
       return {
         what: `restore the snapshot into ${data}`,
         why: 'the new cluster starts with its data',
-        script: {
-          text: restore,
-          args: [data, wal, at.etcdctl, at.etcdutl, ...options],
-          files: [snapshotFile(`${data}/${folder}/db`, restores)],
-        },
-        timeoutMs: 1_800_000,
+        script:
+          restores.isOnHost === true
+            ? { text: restore, args: [...args, restores.file] }
+            : { text: restore, args, files: [snapshotFile(`${data}/${folder}/db`, restores)] },
+        timeoutMs: 1_800_000 + 3 * timeForSize(restores.sizeBytes),
         after: (now) => ({
           hasNoLog: false,
           dataEntries: [...now.dataEntries, 'member'],

@@ -8,6 +8,7 @@ import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapsho
 import { observeHosts } from '../../../observe/hosts.ts'
 import { isHealthy, isLeader } from '../../../observe/members.ts'
 import { reachedHosts } from '../../../observe/state.ts'
+import type { HostFile } from '../on-hosts/host-file.ts'
 import { isRead } from './snapshot-fits.ts'
 import { testBeforeRestore, testRestore, type Tested } from '../../backups/api.ts'
 import type { Session } from '../../../session/session.ts'
@@ -16,20 +17,25 @@ import type { Session } from '../../../session/session.ts'
  * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless the controller cannot
  * read it either: then nothing has checked the file for which a cluster would end.
  */
-export function testFile(session: Session, snapshot: SnapshotToRestore): Promise<void> {
-  return withUpload(session, snapshot, async (tested) => {
-    if (isRead(snapshot)) return testBeforeRestore(session, tested)
-    const message = await testRestore(session, tested).catch((error: unknown) => {
-      if (error instanceof DeployError)
-        error.next.splice(
-          0,
-          Infinity,
-          'use another snapshot; if only the host is the cause, fix it and run the same command again',
-        )
-      throw error
-    })
-    session.emit({ type: 'note', message })
+export function testFile(session: Session, snapshot: SnapshotToRestore, uploaded?: HostFile): Promise<void> {
+  const test = async (tested: Tested): Promise<void> =>
+    void (await (isRead(snapshot) ? testBeforeRestore : testStrictly)(session, tested))
+  if (uploaded === undefined) return withUpload(session, snapshot, test)
+  return test({ host: uploaded.host, path: uploaded.path, local: snapshot.file })
+}
+
+/** Also throws if the host cannot test. */
+export async function testStrictly(session: Session, tested: Tested): Promise<void> {
+  const message = await testRestore(session, tested).catch((error: unknown) => {
+    if (error instanceof DeployError)
+      error.next.splice(
+        0,
+        Infinity,
+        'use another snapshot; if only the host is the cause, fix it and run the same command again',
+      )
+    throw error
   })
+  session.emit({ type: 'note', message })
 }
 
 /** Copies a file. With its checksum at the end, the copy of a member's own file is an ordinary snapshot. */

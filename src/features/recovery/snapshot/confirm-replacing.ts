@@ -9,6 +9,12 @@ import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-
 import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
+import { isLeader } from '../../../observe/members.ts'
+import { reachedHosts } from '../../../observe/state.ts'
+import { findFile } from '../on-hosts/host-file.ts'
+import type { Copy } from '../on-hosts/keep-copy.ts'
+import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
+import { databaseOf } from '../restore/copy-database.ts'
 import { keyChanges, LiveSum } from '../restore/live-sum.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Situation } from '../restore/situation.ts'
@@ -18,15 +24,24 @@ import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
 import { highestRevision } from '../../../observe/highest-revision.ts'
 
-/** Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo the restore. */
-export async function confirmReplacing(now: Situation, source: Source, options: { snapshot?: boolean }): Promise<void> {
+/**
+ * Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo the restore. Returns
+ * the copy that takes its place if the restore of a backup must not wait for a large download.
+ */
+export async function confirmReplacing(
+  now: Situation,
+  source: Source,
+  options: { snapshot?: boolean },
+): Promise<Copy | undefined> {
   const { session, observed, gone } = now
   const { cluster, ask, emit } = session
   const revision = highestRevision(observed)
-  const saved = options.snapshot === false || revision === 0 ? undefined : await savePresent(session)
+  const saves = options.snapshot !== false && revision > 0
+  // Data that was deleted under a running member cannot be renamed, so only a snapshot keeps it.
+  const deleted = checkDeletedData(cluster, observed)
+  const later = saves && deleted.length === 0 && source.kind === 'backup' ? await laterCopy(now, source) : undefined
+  const saved = saves && later === undefined ? await savePresent(session) : undefined
   try {
-    // Data that was deleted under a running member cannot be renamed, so only the snapshot keeps it.
-    const deleted = checkDeletedData(cluster, observed)
     if (saved === undefined) refuse(session, deleted)
     else
       for (const { error } of asWarnings(deleted))
@@ -56,19 +71,39 @@ export async function confirmReplacing(now: Situation, source: Source, options: 
     if (saved !== undefined) rmSync(saved)
     throw error
   }
-  if (saved !== undefined)
-    emit({
-      type: 'note',
-      message: `snapshot saved: ${saved}; to undo the restore: etcd-deploy snapshot restore --replace ${quoteFileName(saved)}`,
-    })
+  if (saved !== undefined) reportUndo(session, saved)
+  return later
+}
+
+export function reportUndo({ emit }: Session, saved: string): void {
+  emit({
+    type: 'note',
+    message: `snapshot saved: ${saved}; to undo the restore: etcd-deploy snapshot restore --replace ${quoteFileName(saved)}`,
+  })
+}
+
+/** The renamed database of the leader has the present data, with the writes until the end of the cluster. */
+async function laterCopy({ session, observed }: Situation, { snapshot }: Source): Promise<Copy | undefined> {
+  const { cluster } = session
+  const [newest] = reachedHosts(observed)
+    .flatMap(([host, on]) => (on.etcd?.status === undefined ? [] : [{ host, leads: isLeader(on), ...on.etcd.status }]))
+    .toSorted((a, b) => Number(b.leads) - Number(a.leads) || Number(b.revision - a.revision))
+  if (newest === undefined) return undefined
+  const { host, dbSizeBytes } = newest
+  if (!('onHost' in snapshot) && !staysOnHosts(cluster, { sizeBytes: dbSizeBytes })) return undefined
+  const of = await findFile(session, { host, path: databaseOf(cluster, host) })
+  return of && { of, to: newPath(session) }
+}
+
+function newPath({ cluster, state }: Session): string {
+  return join(state.snapshotFolder(), `${cluster.name}-${new Date().toISOString().replaceAll(/[:.]/g, '-')}.db`)
 }
 
 /** A cluster that must be restored may be too damaged for a snapshot. */
 async function savePresent(session: Session): Promise<string | undefined> {
-  const { cluster, emit, signal } = session
-  const time = new Date().toISOString().replaceAll(/[:.]/g, '-')
+  const { emit, signal } = session
   try {
-    return (await takeSnapshot(session, join(session.state.snapshotFolder(), `${cluster.name}-${time}.db`))).file
+    return (await takeSnapshot(session, newPath(session))).file
   } catch (error) {
     if (!(error instanceof DeployError) || signal.aborted) throw error
     emit({ type: 'warning', message: `no snapshot of the present data was saved: ${error.message}` })
@@ -77,6 +112,7 @@ async function savePresent(session: Session): Promise<string | undefined> {
 }
 
 async function compare(saved: string, source: Source): Promise<Partial<Loss>> {
+  if ('onHost' in source.snapshot) return {}
   const [present, restored] = [new LiveSum(), new LiveSum()]
   try {
     const status = await snapshotStatus(saved, { onRevision: present.add })

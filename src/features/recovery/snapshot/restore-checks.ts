@@ -6,7 +6,7 @@ import { checkHostIsFree } from '../../../preflight/foreign-host.ts'
 import { hasMemberData } from '../../../observe/member-data.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { SnapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
-import { startOver } from '../restore/form.ts'
+import { startOver } from '../restore/recorded.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 
 /** Finds hosts with an etcd that is not managed by etcd-deploy. `down`, which the next check suggests, would not remove it. */
@@ -44,9 +44,10 @@ export function checkNoCluster(
 /** Members with different data cannot form a cluster. */
 export function checkSameSnapshot(
   { args, finish }: Pick<OperationRecord, 'args' | 'finish'>,
-  { file, sha256 }: Pick<SnapshotStatus, 'file' | 'sha256'>,
+  { file, sha256 }: Pick<SnapshotStatus, 'file'> & Partial<Pick<SnapshotStatus, 'sha256'>>,
 ): Problem[] {
-  if (args['sha256'] === sha256) return []
+  // A backup that stays on its host is known by its name.
+  if (sha256 === undefined ? args['from'] === file : args['sha256'] === sha256) return []
   return refusal({
     message: `an unfinished restore uses another snapshot than ${file}, and members may already have its data`,
     tried: 'compare with the operation record',

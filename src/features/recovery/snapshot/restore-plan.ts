@@ -3,22 +3,25 @@ import { existsSync } from 'node:fs'
 import { quoteFileName } from '../../../base/quote.ts'
 import { asWarnings, type Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { snapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { checkSnapshotFits, isRead } from '../restore/snapshot-fits.ts'
 import { firstProblems } from '../../../preflight/first-problems.ts'
 import { mayBeLost } from '../../../preflight/lost-host.ts'
 import { unreachableProblems } from '../../../preflight/unreachable.ts'
-import { fetchTested } from '../../backups/api.ts'
-import { forgetStopped } from '../../../session/forget-ended.ts'
-import type { Found, Plan } from '../../../session/operation/run.ts'
+import type { Plan } from '../../../session/operation/run.ts'
 import { namedInventory } from '../../../session/options.ts'
+import { checkNoneLost, lostMembers } from '../on-hosts/lost-members.ts'
+import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
+import { uploadOnce } from '../on-hosts/upload.ts'
+import type { HostFile } from '../on-hosts/host-file.ts'
 import { checkRestore } from '../restore/checks.ts'
-import { formCluster, startOver } from '../restore/form.ts'
+import { backupData, readSnapshot } from '../restore/data.ts'
+import { formCluster } from '../restore/form.ts'
 import { checkGone, confirmGone, namedGone } from '../restore/gone.ts'
 import { checkOldMembers, warnOfReplaced } from '../restore/old-cluster.ts'
 import { checkSameCa, presentClusterId, updateOlderPki } from '../restore/older-pki.ts'
 import {
+  finishOnController,
   goneOption,
   isRaised,
   recordOf,
@@ -27,45 +30,55 @@ import {
   warnOfCount,
   withoutGoneNodes,
 } from '../restore/plan.ts'
-import { restorationOf, type Restoration } from '../restore/recorded.ts'
+import { restorationOf, startOver, type Restoration } from '../restore/recorded.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
+import type { Reading } from '../restore/run.ts'
 import { checkSameMembers, situationOf, type Situation } from '../restore/situation.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { testFile } from '../restore/test-file.ts'
 import type { Session } from '../../../session/session.ts'
-import { confirmReplacing } from './confirm-replacing.ts'
+import { confirmReplacing, reportUndo } from './confirm-replacing.ts'
 import { chooseBackup } from './newest-backup.ts'
 import { checkHostsAreFree, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
 import type { Given, Source } from './source.ts'
 import { replaceName, restoreName } from '../operation-names.ts'
 
-export async function planRestore(whole: Session, options: RestoreOptions, given: Given, found: Found): Promise<Plan> {
+export async function planRestore(
+  whole: Session,
+  options: RestoreOptions,
+  given: Given,
+  found: Reading,
+): Promise<Plan> {
   await refuseLiveRun(whole)
   const store = await whole.state.openPki()
   const present = presentClusterId(whole.cluster, found.observed, store)
   const replaces = options.replace === true
   const now = situationOf(whole, found, store, replaces ? present : undefined)
   const { session, settled, clusterId } = now
+  const lost = settled === undefined ? [] : lostMembers(whole.cluster, settled, store, found.observed)
+  refuse(session, checkNoneLost(lost, found.observed, namedInventory(options)))
+  const local = await given.file?.(session)
   warnOfCount(session, now.gone)
   const lineFor = (from: string | undefined, replacing = replaces): string =>
-    `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${from === undefined ? '--latest' : quoteFileName(from)}${given.file?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
-  const word = given.file?.from ?? given.name
+    `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${from === undefined ? '--latest' : quoteFileName(from)}${local?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
+  const word = local?.from ?? given.name
   const named = namedGone(options)
   const lines = { same: lineFor(word), replacing: lineFor(word, true) }
 
   // The hosts come first, because fetching and testing a backup takes long.
   const ofHosts = await checkHosts(whole, found.observed, now, { named, present, ...lines })
   const isRefused = ofHosts.some(({ warning }) => warning !== true)
-  const ofFile = isRefused && given.file !== undefined ? checkSnapshotFits(whole.cluster, given.file.snapshot) : []
+  const ofFile = isRefused && local !== undefined ? checkSnapshotFits(whole.cluster, local.snapshot) : []
   refuse(session, [...ofFile, ...ofHosts])
-  const source = given.file ?? (await backupOf(now, given.name, options))
+  const source = local ?? (await backupOf(now, given.name, options))
   const { from, snapshot } = source
-  const { file, sha256, revision = 0 } = snapshot
+  const { revision = 0 } = snapshot
+  const here = 'onHost' in snapshot ? undefined : snapshot
   const about = source.kind === 'file' ? { ...snapshot, file: from } : snapshot
   const finish = lineFor(from)
   const name = replaces ? replaceName : restoreName
-  const args = { from, sha256, source: { label: from, file, sha256, revision } }
+  const args = { from, sha256: here?.sha256, source: { label: from, file: here?.file, sha256: here?.sha256, revision } }
   const record = await recordOf(whole, found, now, { name, finish, args })
   return {
     record,
@@ -76,17 +89,22 @@ export async function planRestore(whole: Session, options: RestoreOptions, given
     ask: async () => {
       await confirmGone(now, named, finish)
       if (settled !== undefined) return rescueWrites(now)
-      if (clusterId !== undefined) {
-        if (source.kind === 'file' || !isRead(snapshot)) await testFile(session, snapshot)
+      let copy: Restoration['copy']
+      const accept = async (uploaded?: HostFile): Promise<void> => {
+        if (clusterId === undefined) return
+        if (here !== undefined && (source.kind === 'file' || !isRead(here))) await testFile(session, here, uploaded)
         warnOfReplaced(session, record)
-        await confirmReplacing(now, source, options)
+        copy = await confirmReplacing(now, source, options)
         await updateOlderPki(now)
       }
-      return { raise: await raiseFor(now, revision) }
+      let onHost = 'onHost' in snapshot ? snapshot.onHost : undefined
+      if (here !== undefined && staysOnHosts(session.cluster, here)) onHost = await uploadOnce(session, here, accept)
+      else await accept()
+      return { onHost, copy, raise: await raiseFor(now, revision) }
     },
     ...((clusterId !== undefined || now.gone.length > 0) && withoutGoneNodes(whole, now)),
-    run: (_, running) => formCluster(session, options, running, { snapshot }),
-    report: (_, { observed }, { intent }) => report(session, restorationOf(intent.operation), source, observed),
+    run: (_, running) => formCluster(session, options, running, { snapshot: here }),
+    report: (_, { observed }, { intent }) => report(now, restorationOf(intent.operation), source, observed),
   }
 }
 
@@ -138,15 +156,22 @@ function checkReached(
 
 /** A resumed restore keeps its backup: newer ones may exist meanwhile, and the host that had it may be gone. */
 async function backupOf(now: Situation, name: string | undefined, options: RestoreOptions): Promise<Source> {
-  const { from, source } = now.settled ?? {}
-  if (from !== undefined && (name ?? from) === from && source !== undefined && existsSync(source.file))
-    return { from, kind: 'backup', snapshot: await snapshotToRestore(source.file, {}) }
+  const { from, source, onHost } = now.settled ?? {}
+  if (from !== undefined && (name ?? from) === from && source !== undefined) {
+    const { file, revision } = source
+    if (file !== undefined && existsSync(file))
+      return { from, kind: 'backup', snapshot: await readSnapshot(now.session, file) }
+    if (file === undefined && onHost !== undefined) {
+      const { sizeBytes } = onHost
+      return { from, kind: 'backup', snapshot: { file: from, sizeBytes, totalSizeBytes: sizeBytes, revision, onHost } }
+    }
+  }
   const backup = await chooseBackup(now.session, { name, clusterId: options.clusterId, presentId: now.clusterId })
-  const snapshot = await snapshotToRestore(await fetchTested(now.session, backup), {})
-  return { from: backup.name, kind: 'backup', time: backup.time, snapshot }
+  return { from: backup.name, kind: 'backup', time: backup.time, snapshot: await backupData(now.session, backup) }
 }
 
-async function report(session: Session, recorded: Restoration, source: Source, observed: ObservedState): Promise<void> {
+async function report(now: Situation, recorded: Restoration, source: Source, observed: ObservedState): Promise<void> {
+  const { session } = now
   const { cluster, emit } = session
   const { revision } = source.snapshot
   reportNewCluster(session, recorded)
@@ -159,5 +184,7 @@ async function report(session: Session, recorded: Restoration, source: Source, o
       type: 'warning',
       message: `etcd ${cluster.version} cannot raise the revision, so clients that keep watching miss changes without an error`,
     })
-  refuse(session, asWarnings(await forgetStopped(session)))
+  const { saved, ofGone } = await finishOnController(now, recorded)
+  if (saved !== undefined) reportUndo(session, saved)
+  refuse(session, asWarnings(ofGone))
 }

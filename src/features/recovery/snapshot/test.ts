@@ -4,13 +4,15 @@ import { join } from 'node:path'
 
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
-import { snapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { warnOfV2Keys } from '../../../observe/v2-keys.ts'
-import { fetchBackup, pathOf, testRestore } from '../../backups/api.ts'
+import { fetchBackup, pathOf, testRestore, type BackupJson } from '../../backups/api.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import { toExitCode } from '../../../session/print-error.ts'
+import { describeBackup } from '../on-hosts/judge-backup.ts'
+import { isLarge } from '../on-hosts/stays-on-hosts.ts'
 import { checkRestore } from '../restore/checks.ts'
 import { withUpload } from '../restore/test-file.ts'
 import { withSession, type Session } from '../../../session/session.ts'
@@ -30,7 +32,7 @@ export function snapshotTest(word: string | undefined, options: SnapshotTestOpti
       withSession({ command: 'snapshot test' }, options, async (session) => {
         const observed = await observeHosts(session)
         if (file === undefined) await testBackup(session, observed, { name, clusterId: options.clusterId })
-        else await testGiven(session, file)
+        else await testGiven(session, await file(session))
         warnOfV2Keys(session, observed)
         return exitCode.done
       }),
@@ -38,33 +40,44 @@ export function snapshotTest(word: string | undefined, options: SnapshotTestOpti
   )
 }
 
-async function testGiven(session: Session, { from, snapshot }: Source): Promise<void> {
+async function testGiven(session: Session, { from, snapshot }: Source<SnapshotToRestore>): Promise<void> {
   refuse(session, await checkRestore(session, { ...snapshot, file: from }, 'test'))
   session.emit({ type: 'note', message: await withUpload(session, snapshot, (tested) => testRestore(session, tested)) })
 }
 
-/** The controller reads the release and the authentication from a copy, which is deleted afterwards. */
 async function testBackup(
   session: Session,
   observed: ObservedState,
   choice: { name: string | undefined; clusterId: string | undefined },
 ): Promise<void> {
-  const { cluster, emit } = session
   const presentId = reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
   const backup = await chooseBackup(session, { ...choice, presentId })
   const { name, host, suspect } = backup
-  const local = join(session.state.snapshotFolder(), `${name}.test-${randomBytes(4).toString('hex')}.db`)
-  try {
-    const snapshot = await snapshotToRestore(await fetchBackup(session, backup, local), {})
-    refuse(session, await checkRestore(session, { ...snapshot, file: name }, 'test'))
-    emit({ type: 'note', message: await testRestore(session, { host, path: pathOf(cluster, backup), local }) })
-  } finally {
-    rmSync(local, { force: true })
-  }
+  session.emit({ type: 'note', message: await (isLarge(backup) ? testOnHost : testWithCopy)(session, backup) })
   if (suspect !== null)
     throw new DeployError({
       host,
       message: `${name} can be restored, but may have damaged data: ${suspect}`,
       next: 'use another backup: etcd-deploy backup list',
     })
+}
+
+/** The test compares the keys with the hash that the job has recorded. */
+async function testOnHost(session: Session, backup: BackupJson): Promise<string> {
+  const data = await describeBackup(session, backup)
+  refuse(session, await checkRestore(session, data, 'test'))
+  return testRestore(session, data.onHost)
+}
+
+/** The controller reads the release, the authentication and the hash from a copy, which is deleted afterwards. */
+async function testWithCopy(session: Session, backup: BackupJson): Promise<string> {
+  const { name, host } = backup
+  const local = join(session.state.snapshotFolder(), `${name}.test-${randomBytes(4).toString('hex')}.db`)
+  try {
+    const snapshot = await snapshotToRestore(await fetchBackup(session, backup, local), {})
+    refuse(session, await checkRestore(session, { ...snapshot, file: name }, 'test'))
+    return await testRestore(session, { host, path: pathOf(session.cluster, backup), local })
+  } finally {
+    rmSync(local, { force: true })
+  }
 }

@@ -1,0 +1,87 @@
+import { existsSync } from 'node:fs'
+
+import { refusedError, type DeployError } from '../../../base/errors.ts'
+import type { DesiredSnapshot, EtcdStep } from '../../../desired/state.ts'
+import { writeRecord } from '../../../engine/intent.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { idsOfNewCluster } from '../../../etcd/member-ids.ts'
+import { envValues } from '../../../etcd/settings/env-file.ts'
+import { clientUrls, peerUrl } from '../../../etcd/urls.ts'
+import { reached } from '../../../observe/state.ts'
+import { contextOf, type Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { configuration } from '../../../steps/configuration.ts'
+import { stage } from '../../../steps/playbook.ts'
+import { proveWrites } from '../restore/prove-writes.ts'
+import { restorationOf, startOver, type Restoration } from '../restore/recorded.ts'
+import { restoreData } from '../restore/steps.ts'
+import { among, runAmong, type Forming } from './forming.ts'
+import { findFile, type HostFile } from './host-file.ts'
+import { uploadTo } from './upload.ts'
+
+/** Restores the data of the first member, and records the new cluster in `pki/`. Until then its unit is disabled, so that no boot starts it. */
+export async function restoreFirst(forming: Forming): Promise<void> {
+  const { session, running, source } = forming
+  const { cluster } = session
+  const recorded = restorationOf(running.intent.operation)
+  const { path } = await findSource(session, source, recorded)
+  // The first host may be lost, so the others need the record too.
+  await withLocks(session, (locked) => writeRecord(running.intent, contextOf(locked)))
+  const stages = [
+    stage('the host of the first member is ready', (await stepsOfUp()).before),
+    stage('the first member has the data', [restoreData]),
+  ]
+  const restores = desiredSnapshot({ ...source, path }, recorded)
+  const observed = await runAmong(forming, [source.host], stages, { may: 'form', restores })
+  const settings = envValues(reached(observed, source.host)?.files.get(layoutOf(cluster).env)?.text ?? '')
+  const token = settings['ETCD_INITIAL_CLUSTER_TOKEN'] ?? ''
+  const first = among(forming, [source.host]).cluster.nodes
+  const urls = first.map((node) => peerUrl(cluster, node))
+  const store = await session.state.openPki()
+  await store?.rememberEtcdRevision((recorded.source?.revision ?? 0) + (recorded.raise ?? 0))
+  await store?.rememberFormed({ clusterId: idsOfNewCluster(urls, token).clusterId, token, formedAt: new Date() })
+}
+
+/** Starts the cluster of one, and clears the alarms that came with its data. */
+export async function startFirst(forming: Forming): Promise<void> {
+  const { session, running, source } = forming
+  const { cluster, emit } = session
+  const stages = [stage('the first member serves', [configuration, ...(await stepsOfUp()).after])]
+  const restores = desiredSnapshot(source, restorationOf(running.intent.operation))
+  const observed = await runAmong(forming, [source.host], stages, { restores })
+  const alone = among(forming, [source.host])
+  // The write at the end of the restore reports a rejection.
+  if ((await withLocks(alone, (locked) => proveWrites(locked, observed, undefined))) !== undefined) return
+  const urls = alone.cluster.nodes.flatMap((node) => clientUrls(cluster, node)).join(', ')
+  const risk = cluster.nodes.length > 1 ? `; until the others have joined, only ${source.host} has the new writes` : ''
+  emit({ type: 'note', message: `the cluster serves: ${source.host} accepts writes at ${urls}${risk}` })
+}
+
+/** Returns the source at its present path. A lost upload is repeated. */
+export async function findSource(session: Session, onHost: HostFile, { source }: Restoration): Promise<HostFile> {
+  const found = await findFile(session, onHost)
+  if (found !== undefined) return found
+  const { file, sha256 } = source ?? {}
+  if (file === undefined || sha256 === undefined || !existsSync(file)) throw sourceIsMissing(onHost)
+  return uploadTo(session, onHost.host, { file, sha256, sizeBytes: onHost.sizeBytes })
+}
+
+function desiredSnapshot({ path, sizeBytes }: HostFile, { raise }: Restoration): DesiredSnapshot {
+  // The file was verified before the record was written, and a second pass would prolong the outage.
+  return { file: path, sizeBytes, sha256: '', isProven: false, isOnHost: true, ...(raise !== undefined && { raise }) }
+}
+
+async function stepsOfUp(): Promise<{ before: EtcdStep[]; after: EtcdStep[] }> {
+  const { default: playbook } = await import('../../../../playbooks/up.ts')
+  const steps = playbook.stages.flatMap((each) => each.steps)
+  const at = steps.indexOf(restoreData)
+  return { before: steps.slice(0, at), after: steps.slice(at + 1) }
+}
+
+function sourceIsMissing({ host, path }: HostFile): DeployError {
+  return refusedError({
+    host,
+    message: `the chosen data is no longer on this host: ${path} is missing`,
+    next: ['if the file can be brought back, do that and run the same command again', startOver('FILE')],
+  })
+}

@@ -1,0 +1,43 @@
+import { timeForSize } from '../../../base/time-for-size.ts'
+import type { EtcdStage, EtcdStep } from '../../../desired/state.ts'
+import { featureFiles } from '../../../etcd/feature-files.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
+import { runStages, type Running } from '../../../session/run-stages.ts'
+import type { Session } from '../../../session/session.ts'
+import type { HostFile } from './host-file.ts'
+
+/** What all parts of a restore through one member need. */
+export interface Forming {
+  session: Session
+  options: ChangeOptions
+  running: Running & Required<Pick<Running, 'intent'>>
+  /** Its host has the first member. */
+  source: HostFile
+}
+
+/** Runs stages as if the inventory had only these nodes. The timers of features wait for the complete cluster, as they would slow it down. */
+export async function runAmong(
+  forming: Forming,
+  names: readonly NodeName[],
+  stages: readonly EtcdStage[],
+  change: Running = {},
+): Promise<ObservedState> {
+  const isNeeded = ({ name }: EtcdStep): boolean => !featureFiles().some(({ step }) => step === name)
+  const needed = stages.map((stage) => ({ ...stage, steps: stage.steps.filter(isNeeded) }))
+  const running: Running = { ...forming.running, may: 'change', isCertain: true, ...change }
+  return (await runStages(among(forming, names), needed, forming.options, running)).observed
+}
+
+/** The session with only these nodes. Each member reads its whole database when it starts. */
+export function among({ session, source }: Forming, names: readonly NodeName[]): Session {
+  const nodes = session.cluster.nodes
+    .filter(({ name }) => names.includes(name))
+    .map((node) => ({
+      ...node,
+      timeouts: { ...node.timeouts, startMs: node.timeouts.startMs + timeForSize(source.sizeBytes) },
+    }))
+  const connections = new Map([...session.connections].filter(([name]) => names.includes(name)))
+  return { ...session, cluster: { ...session.cluster, nodes }, connections }
+}

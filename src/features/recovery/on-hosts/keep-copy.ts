@@ -1,0 +1,45 @@
+import { rmSync } from 'node:fs'
+
+import { DeployError } from '../../../base/errors.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import type { Session } from '../../../session/session.ts'
+import { downloadFile } from '../../../session/transfer/download.ts'
+import { findFile, type HostFile } from './host-file.ts'
+
+/** A file of a host that the controller fetches once the new cluster is complete. */
+export interface Copy {
+  of: HostFile
+  /** The path on the controller. */
+  to: string
+}
+
+/**
+ * Returns false after a warning: the cluster is complete without this copy. Needs no lock and no operation record, which would block other
+ * commands for hours on a slow network.
+ */
+export async function keepCopy(session: Session, { of, to }: Copy): Promise<boolean> {
+  const { connections, emit, signal } = session
+  const { host, inode } = of
+  const fail = (cause: string): false => {
+    const next = ['to save the present data instead: etcd-deploy snapshot save FILE']
+    emit({ type: 'warning', code: 'copy-not-fetched', host, message: `${to} was not saved: ${cause}`, next })
+    return false
+  }
+  if (connections.get(host)?.kind !== 'connected') return fail('its host is gone')
+  try {
+    const found = await findFile(session, of)
+    if (found === undefined) return fail(`${of.path} no longer exists`)
+    const { path, sizeBytes } = found
+    emit({
+      type: 'note',
+      message: `the cluster is complete, and other commands may run; Ctrl-C now only skips the copy of ${path}, which stays on ${host}`,
+    })
+    rmSync(to, { force: true })
+    const remote = { path, sizeBytes, what: `fetch a copy from ${host}`, ...(inode && { addsChecksum: true as const }) }
+    await downloadFile(session, hostOf(connections, host), remote, to)
+    return true
+  } catch (error) {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    return fail(error.answered === undefined ? error.message : `${error.message} (${error.answered})`)
+  }
+}

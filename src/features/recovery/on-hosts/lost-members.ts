@@ -1,0 +1,64 @@
+import { refusal, type Problem } from '../../../engine/problem.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import type { Cluster, NodeName } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { hasWholeMember } from '../../../observe/member-data.ts'
+import { isHealthy } from '../../../observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import type { Restoration } from '../restore/recorded.ts'
+
+type Store = Pick<PkiStore, 'formed'> | undefined
+
+/**
+ * Whether the first member may have acknowledged writes. `pki/` records the new cluster before that member can start, so this is known
+ * without its host. The hosts count too, as `pki/` may be an older copy.
+ */
+export function mayHaveServed(
+  { clusterId, onHost }: Pick<Restoration, 'clusterId' | 'onHost'>,
+  store: Store,
+  observed: ObservedState,
+): boolean {
+  const records = [store?.formed, ...reachedHosts(observed).map(([, { formed }]) => formed)]
+  return onHost !== undefined && records.some((formed) => formed !== undefined && formed.clusterId !== clusterId)
+}
+
+/** The members that a restored cluster has lost together with its quorum, before all had joined. `cluster`: the whole inventory. */
+export function lostMembers(
+  cluster: Cluster,
+  recorded: Pick<Restoration, 'clusterId' | 'onHost' | 'gone'>,
+  store: Store,
+  observed: ObservedState,
+): NodeName[] {
+  if (!mayHaveServed(recorded, store, observed) || reachedHosts(observed).some(([, on]) => isHealthy(on))) return []
+  const members = [recorded.onHost?.host ?? '', ...(store?.formed?.members ?? []).map(({ name }) => name)]
+  const nodes = cluster.nodes
+    .map(({ name }) => name)
+    .filter((name) => reached(observed, name) !== undefined || !recorded.gone.some((each) => each.name === name))
+  return [...new Set([...members, ...nodes])].toSorted().filter((name) => {
+    const on = reached(observed, name)
+    if (on === undefined) return true
+    const hadData = members.includes(name) || on.files.has(layoutOf(cluster).wasReady)
+    return hadData && !hasWholeMember(clusterOn(cluster, name), on)
+  })
+}
+
+/** A second restore of the same data would drop every write since the first. `inventory`: the option that names it, or empty. */
+export function checkNoneLost(lost: readonly NodeName[], observed: ObservedState, inventory: string): Problem[] {
+  if (lost.length === 0) return []
+  const silent = lost.filter((name) => reached(observed, name) === undefined)
+  const recover = `etcd-deploy recover${silent.length === 0 ? '' : ` --gone ${silent.join(',')}`}${inventory}`
+  return refusal({
+    code: 'restored-member-lost',
+    message:
+      'the new cluster has lost its quorum before all members had joined; it may have accepted writes, so it is not restored again',
+    tried: 'look for a member that serves',
+    answered: lost
+      .map((name) => `${name} ${silent.includes(name) ? 'cannot be reached' : 'has lost its data'}`)
+      .join('\n'),
+    next: [
+      'if that can be repaired, do it and run the same command again: then no write is lost',
+      `otherwise form a new cluster with the newest data that is left: ${recover}`,
+    ],
+  })
+}

@@ -1,0 +1,114 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { DeployError } from '../../../base/errors.ts'
+import type { MemberEntry } from '../../../etcd/etcdctl-output.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { peerUrl } from '../../../etcd/urls.ts'
+import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
+import { hasWholeMember } from '../../../observe/member-data.ts'
+import { isHealthy, memberList, memberOfNode } from '../../../observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import { isHalfJoined } from '../../../preflight/partial-join.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { hostChange } from '../../../steps/host-change.ts'
+import { runs } from '../../../steps/stop.ts'
+import { namesOf } from '../restore/members.ts'
+import { restorationOf } from '../restore/recorded.ts'
+import { applyWave, throwAll } from '../restore/stop-members.ts'
+import { among, runAmong, type Forming } from './forming.ts'
+
+/** Adds the other nodes one at a time, as `member add` does: each is a learner until it serves reads with the data, and has caught up. */
+export async function joinOthers(forming: Forming, { voters, waiting }: JoinOrder): Promise<void> {
+  const { memberAdd } = await import('../../../../playbooks/member-add.ts')
+  const members = [...voters]
+  for (const name of waiting) {
+    members.push(name)
+    await runAmong(forming, members, memberAdd.stages, { joins: name })
+    if (members.length === 3)
+      forming.session.emit({
+        type: 'note',
+        message: `the cluster survives a failure again: ${members.join(', ')} vote`,
+      })
+  }
+}
+
+export interface JoinOrder {
+  voters: NodeName[]
+  waiting: NodeName[]
+}
+
+/** etcd accepts one learner at a time, so the one that it has comes first. */
+export function joinOrder(cluster: Cluster, observed: ObservedState): JoinOrder {
+  const { voter, learner, absent } = Object.groupBy(
+    cluster.nodes.map(({ name }) => name),
+    (name) => {
+      const entry = memberOfNode(cluster, name, observed)
+      return entry === undefined ? 'absent' : isHalfJoined(entry) ? 'learner' : 'voter'
+    },
+  )
+  return { voters: voter ?? [], waiting: [...(learner ?? []), ...(absent ?? [])] }
+}
+
+/** After an interruption, starts the members that have stopped, and waits until one serves. */
+export async function awaitMembers(forming: Forming, before: ObservedState): Promise<ObservedState> {
+  const session = among(forming, namesOf(forming.session.cluster.nodes))
+  const { cluster, signal } = session
+  const script = { text: 'systemctl start --no-block "$1.service"', args: [cluster.service.name] }
+  const start = { what: 'start the member', why: 'it does not run', script, timeoutMs: 60_000, after: () => ({}) }
+  const starts = reachedHosts(before)
+    .filter(
+      ([name, on]) =>
+        on.files.has(layoutOf(cluster).wasReady) && hasWholeMember(clusterOn(cluster, name), on) && !runs(on),
+    )
+    .map(([name]) => hostChange(name, start))
+  if (starts.length > 0) await withLocks(session, async (locked) => throwAll(await applyWave(locked, starts, 1)))
+  const untilMs = performance.now() + Math.max(...cluster.nodes.map(({ timeouts }) => timeouts.startMs))
+  for (let observed = before; ; observed = await observeHosts(session)) {
+    const hosts = reachedHosts(observed).map(([, on]) => on)
+    if (hosts.some((on) => isHealthy(on) && on.etcd?.members !== undefined)) return observed
+    if (performance.now() > untilMs || (observed !== before && hosts.some(({ unit }) => unit.sub === 'auto-restart')))
+      throw new DeployError({
+        message: 'the new cluster has served, but no member serves now',
+        tried: 'start the members, and read a key through each',
+        next: ['find the cause: etcd-deploy status', 'fix it, then run the same command again'],
+      })
+    await sleep(1000, undefined, { signal })
+  }
+}
+
+/** Removes the members whose hosts have died or lost their data since they were added. Those in the inventory join again. */
+export async function removeLost(forming: Forming, before: ObservedState): Promise<ObservedState> {
+  const { session, running } = forming
+  const { cluster } = session
+  const lost = membersToRemove(cluster, restorationOf(running.intent.operation).gone, before)
+  if (lost.length === 0) return before
+  const { default: playbook } = await import('../../../../playbooks/member-remove.ts')
+  const { voters } = joinOrder(cluster, before)
+  const others = voters.filter((name) => lost.every(({ node }) => node.name !== name))
+  for (const { node, member } of lost) {
+    if (reached(before, node.name) === undefined)
+      await (
+        await session.state.openPki()
+      )?.rememberLeft({ node, memberId: member.id, since: new Date().toISOString() })
+    await runAmong(forming, others, playbook.stages.slice(0, 1), { leaves: { name: node.name, id: member.id } })
+  }
+  return observeHosts(session)
+}
+
+/** A member has a name once it has started with the data. `gone`: the nodes that have left the inventory. */
+export function membersToRemove(
+  cluster: Cluster,
+  gone: readonly Node[],
+  observed: ObservedState,
+): { node: Node; member: MemberEntry }[] {
+  return (memberList(observed) ?? []).flatMap((member) => {
+    const isAt = (node: Node): boolean => member.peerUrls.includes(peerUrl(cluster, node))
+    const node = cluster.nodes.find(isAt)
+    if (node === undefined) return gone.filter(isAt).map((dead) => ({ node: dead, member }))
+    const on = reached(observed, node.name)
+    const isEmpty = on !== undefined && !isHealthy(on) && !hasWholeMember(clusterOn(cluster, node), on)
+    return member.name !== '' && isEmpty ? [{ node, member }] : []
+  })
+}

@@ -1,0 +1,83 @@
+import { DeployError } from '../../../base/errors.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
+import { scriptFailure } from '../../../engine/script-failure.ts'
+import { BrokenDatabase, type ReadBytes } from '../../../etcd/snapshot/bbolt-bytes.ts'
+import { readMeta } from '../../../etcd/snapshot/bbolt-meta.ts'
+import { Database } from '../../../etcd/snapshot/bbolt.ts'
+import { bucketsOf, compactedRevision, shortText } from '../../../etcd/snapshot/snapshot-contents.ts'
+import type { Session } from '../../../session/session.ts'
+import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
+import type { HostFile } from './host-file.ts'
+
+/** The facts in the few pages of a database that hold no keys. */
+export type StoredFacts = Required<Pick<SnapshotFacts, 'totalSizeBytes' | 'clusterVersion' | 'authEnabled'>> & {
+  compacted: number
+}
+
+/** Reads a file that does not change, and leaves it on its host. Throws `BrokenDatabase`. */
+export function readFacts({ connections, signal }: Session, { host, path, sizeBytes }: HostFile): Promise<StoredFacts> {
+  const what = `read the header of ${path}`
+  return factsFrom(sizeBytes, async (position, length) => {
+    const text = 'dd if="$1" skip="$2" count="$3" iflag=skip_bytes,count_bytes bs=64K status=none | base64 -w 0'
+    const script = { text, args: [path, String(position), String(length)] }
+    const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 60_000 })
+    if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
+    return Buffer.from(result.stdout, 'base64')
+  })
+}
+
+/** The reader of databases cannot wait, so it starts again after each part that it lacks was fetched. */
+export async function factsFrom(
+  sizeBytes: number,
+  fetch: (position: number, length: number) => Promise<Uint8Array>,
+): Promise<StoredFacts> {
+  const parts: { at: number; bytes: Uint8Array }[] = []
+  const read: ReadBytes = (position, length) => {
+    const part = parts.find(({ at, bytes }) => at <= position && position + length <= at + bytes.length)
+    if (part === undefined) throw new NotFetched(position, length)
+    return part.bytes.subarray(position - part.at, position - part.at + length)
+  }
+  let fetched = 0
+  for (;;) {
+    try {
+      return factsOf(read, sizeBytes)
+    } catch (error) {
+      if (!(error instanceof NotFetched)) throw error
+      if (fetched > mostBytes) throw new BrokenDatabase('its header is too large')
+      const bytes = await fetch(error.position, Math.max(error.length, partBytes))
+      if (bytes.length < error.length) throw new BrokenDatabase('it is incomplete')
+      parts.push({ at: error.position, bytes })
+      fetched += bytes.length
+    }
+  }
+}
+
+const partBytes = 32 * 1024
+const mostBytes = 2 * 1024 * 1024
+
+class NotFetched extends Error {
+  readonly position: number
+  readonly length: number
+
+  constructor(position: number, length: number) {
+    super()
+    this.position = position
+    this.length = length
+  }
+}
+
+function factsOf(read: ReadBytes, sizeBytes: number): StoredFacts {
+  const meta = readMeta(read, sizeBytes)
+  const database = new Database(read, meta)
+  let clusterVersion: string | null = null
+  let authEnabled = false
+  for (const { name, bucket } of bucketsOf(database).filter((each) => ['auth', 'cluster'].includes(each.name)))
+    database.each(bucket, (element) => {
+      const key = `${name}/${element.key.toString()}`
+      if (key === 'auth/authEnabled') element.value((piece) => (authEnabled = piece[0] === 1))
+      if (key === 'cluster/clusterVersion') clusterVersion = shortText(element)
+    })
+  const totalSizeBytes = meta.pages * meta.pageSize
+  return { totalSizeBytes, clusterVersion, authEnabled, compacted: compactedRevision(read, sizeBytes) }
+}

@@ -1,0 +1,77 @@
+import { DeployError } from '../../../base/errors.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
+import { scriptFailure } from '../../../engine/script-failure.ts'
+import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
+import type { Script } from '../../../host/host.ts'
+import type { Cluster, NodeName } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import type { Session } from '../../../session/session.ts'
+import { uploadSnapshot, type LocalSnapshot } from '../../../session/transfer/upload.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import type { HostFile } from './host-file.ts'
+
+/**
+ * Uploads a file to the host of the first member, for its test and its restore. Removes it again if `accept` throws, but not after an
+ * interruption: the next run uses what has arrived.
+ */
+export async function uploadOnce(
+  session: Session,
+  snapshot: SnapshotToRestore,
+  accept: (onHost: HostFile) => Promise<void>,
+): Promise<HostFile> {
+  const host = session.cluster.nodes[0]?.name ?? ''
+  try {
+    const onHost = await uploadTo(session, host, snapshot)
+    // With its checksum at the end, the copy of a member's own file is an ordinary snapshot, which the test needs.
+    if (!snapshot.isProven)
+      await change(session, host, 'add the checksum', {
+        text: 'printf %s "$2" | base64 -d >>"$1"',
+        args: [onHost.path, Buffer.from(snapshot.sha256, 'hex').toString('base64')],
+      })
+    await accept(onHost)
+    return onHost
+  } catch (error) {
+    if (!session.signal.aborted) await removeUploads(session)
+    throw error
+  }
+}
+
+export function uploadTo(whole: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
+  const directory = uploadDirectory(whole.cluster, host)
+  return withLocks(whole, async (session) => {
+    await change(session, host, `make ${directory}`, { text: makeDirectory, args: [directory] })
+    const path = await uploadSnapshot(session, hostOf(session.connections, host), snapshot, directory)
+    return { host, path, sizeBytes: snapshot.sizeBytes }
+  })
+}
+
+/** A copy that stays only takes space, so a failure is a warning. */
+export async function removeUploads(session: Session): Promise<void> {
+  const { cluster, connections, emit, signal } = session
+  const hosts = cluster.nodes.filter(({ name }) => connections.get(name)?.kind === 'connected')
+  await Promise.all(
+    hosts.map(async ({ name: host }) => {
+      const directory = uploadDirectory(cluster, host)
+      try {
+        await change(session, host, `remove ${directory}`, { text: 'rm -rf -- "$1"', args: [directory] })
+      } catch (error) {
+        if (signal.aborted || !(error instanceof DeployError)) throw error
+        emit({ type: 'warning', host, message: `${directory} may still have a copy of the snapshot: ${error.message}` })
+      }
+    }),
+  )
+}
+
+/** On the disk whose space a restore has checked. `up` ignores directories called `member.…`. */
+export function uploadDirectory(cluster: Cluster, host: NodeName): string {
+  return `${clusterOn(cluster, host).paths.data}/member.upload`
+}
+
+async function change({ connections, signal }: Session, host: NodeName, what: string, script: Script): Promise<void> {
+  const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 300_000 })
+  if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
+}
+
+const makeDirectory = shellFile(import.meta.url, './make-upload-directory.sh')

@@ -1,0 +1,43 @@
+import type { OperationRecord } from '../../../engine/operation.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { reached, reachedHosts } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { checkUnfinished, recordedOperation } from '../../../preflight/unfinished.ts'
+import { namedInventory } from '../../../session/options.ts'
+import type { Session } from '../../../session/session.ts'
+import { checkNoneLost, lostMembers } from '../on-hosts/lost-members.ts'
+import { namedGone } from '../restore/gone.ts'
+import { restorationOf } from '../restore/recorded.ts'
+import type { Reading } from '../restore/run.ts'
+import type { RecoverOptions } from './command.ts'
+
+/**
+ * A restore through one member cannot be resumed if its cluster has served, and has lost its quorum. That cluster is recovered like any
+ * other. Returns the record of such a restore, which may be an earlier `recover`.
+ */
+export async function lostRestore(
+  session: Session,
+  options: RecoverOptions,
+  { observed, own }: Reading,
+  store: PkiStore | undefined,
+): Promise<OperationRecord | undefined> {
+  const { cluster, state } = session
+  const record = own ?? (await recordedOperation(state, observed))
+  if (record === undefined || restorationOf(record).onHost === undefined) return undefined
+  const recorded = restorationOf(record)
+  const lost = lostMembers(cluster, recorded, store, observed)
+  if (lost.length === 0) {
+    if (own === undefined) refuse(session, checkUnfinished(record, undefined, observed))
+    return undefined
+  }
+  // The command line that would resume must not choose its data again.
+  const isConfirmed = lost.every((name) => reached(observed, name) !== undefined || namedGone(options).includes(name))
+  const mayHaveWrites = reachedHosts(observed).some(
+    ([name, on]) => !lost.includes(name) && on.files.has(layoutOf(cluster).wasReady),
+  )
+  const isRepeated = recorded.from !== undefined && options.from === recorded.from && mayHaveWrites
+  if (own !== undefined && (!isConfirmed || isRepeated))
+    refuse(session, checkNoneLost(lost, observed, namedInventory(options)))
+  return record
+}

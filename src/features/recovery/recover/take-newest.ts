@@ -1,0 +1,110 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { DeployError } from '../../../base/errors.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import type { Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { examineDatabases } from '../on-hosts/examine-databases.ts'
+import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
+import { uploadOnce } from '../on-hosts/upload.ts'
+import { checkRestore } from '../restore/checks.ts'
+import { copyDatabase, copyPath, databaseOf } from '../restore/copy-database.ts'
+import { revisionOf, type Data } from '../restore/data.ts'
+import { LiveSum } from '../restore/live-sum.ts'
+import type { Restoration } from '../restore/recorded.ts'
+import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
+import { testFile } from '../restore/test-file.ts'
+import { chooseSource, sourceText } from './choose.ts'
+import { readable, type Found, type Search } from './sources.ts'
+import { settleSurvivors } from './survivors.ts'
+
+type Taken = Required<Pick<Restoration, 'source' | 'onHost' | 'copy'>>
+
+/** Stops the survivors, compares their data with the other sources, and brings the chosen data to where the restore needs it. */
+export async function takeNewest(
+  session: Session,
+  found: readonly Found[],
+  search: Search,
+  expected: SnapshotFacts,
+): Promise<Taken> {
+  const { cluster, state } = session
+  const onHosts = staysOnHosts(cluster, expected)
+  const { kind, name, label, data } = await withLocks(session, (locked) => choose(locked, found, search, onHosts))
+  const revision = revisionOf(data)
+  if ('onHost' in data) {
+    const to =
+      kind === 'backup' ? join(state.snapshotFolder(), `${name}.db`) : copyPath(session, search.clusterId, name)
+    return { source: { label, revision }, onHost: data.onHost, copy: { of: data.onHost, to } }
+  }
+  const onHost = staysOnHosts(cluster, data)
+    ? await uploadOnce(session, data, (uploaded) => testFile(session, data, uploaded))
+    : undefined
+  return { source: { label, file: data.file, sha256: data.sha256, revision }, onHost, copy: undefined }
+}
+
+async function choose(
+  session: Session,
+  found: readonly Found[],
+  { observed, clusterId, from, command }: Search,
+  onHosts: boolean,
+): Promise<Found & { data: Data }> {
+  const { emit } = session
+  const doubts = await settleSurvivors(session, observed)
+  const names = found
+    .filter(({ kind, name, data }) => kind === 'survivor' && data === undefined && (from ?? name) === name)
+    .map(({ name }) => name)
+  const copyOf = (name: NodeName): string => copyPath(session, clusterId, name)
+  const readings = await (onHosts ? readOnHosts(session, names) : readCopies(session, names, copyOf))
+  const sources = found.map((source) => {
+    const reading = readings[names.indexOf(source.name)]
+    return reading === undefined ? source : { ...source, doubt: doubts.get(source.name), ...reading }
+  })
+  const chosen = chooseSource(sources, from, command)
+  for (const source of sources)
+    emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${sourceText(source)}` })
+  for (const name of onHosts ? [] : names) if (name !== chosen.name) rmSync(copyOf(name))
+  const data = chosen.data ?? (await readable(session, chosen))
+  const problems = await checkRestore(session, data)
+  if (names.length > 0 && problems.some(({ warning }) => warning !== true))
+    emit({
+      type: 'warning',
+      message: 'the survivors stay stopped, with their data in place',
+      next: ['to start them without a recovery: etcd-deploy up'],
+    })
+  refuse(session, problems)
+  return { ...chosen, data }
+}
+
+type Reading = Pick<Found, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'>
+
+async function readOnHosts(session: Session, names: readonly NodeName[]): Promise<Reading[]> {
+  const places = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
+  return (await examineDatabases(session, places)).map((each) => ('broken' in each ? unreadable(each.broken) : each))
+}
+
+async function readCopies(
+  session: Session,
+  names: readonly NodeName[],
+  copyOf: (name: NodeName) => string,
+): Promise<Reading[]> {
+  for (const name of names) await copyDatabase(session, name, copyOf(name))
+  return Promise.all(names.map((name) => readCopy(copyOf(name), session.signal)))
+}
+
+async function readCopy(file: string, signal: AbortSignal): Promise<Reading> {
+  const live = new LiveSum()
+  try {
+    const data = await snapshotStatus(file, { signal, onRevision: live.add })
+    return { data, revision: servedRevision(data), keys: data.totalKeys, sum: live.sum }
+  } catch (error) {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    return unreadable(error.message)
+  }
+}
+
+function unreadable(cause: string): Reading {
+  return { revision: undefined, doubt: `its database cannot be read (${cause})` }
+}
