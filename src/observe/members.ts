@@ -137,13 +137,17 @@ export function memberNameOn(cluster: Cluster, { process, files }: ReachedHost):
 /** Returns `down` only if that is certain: no process, not ready yet, or the member reports no leader. */
 function healthOf(on: ReachedHost): Health {
   if (isHealthy(on)) return 'healthy'
-  const status = on.etcd?.status
-  const leaderless = status !== undefined && status.leader === undefined
-  return on.process === undefined || on.unit.active !== 'active' || leaderless ? 'down' : 'unknown'
+  return on.process === undefined || on.unit.active !== 'active' || isLeaderless(on) ? 'down' : 'unknown'
 }
 
 export function isHealthy(host: ReachedHost | undefined): boolean {
   return host?.etcd?.healthy === true
+}
+
+/** The member answers, and knows no leader. */
+export function isLeaderless(on: ReachedHost | undefined): boolean {
+  const { status, lacksLeader = false } = on?.etcd ?? {}
+  return status === undefined ? lacksLeader : status.leader === undefined
 }
 
 export function isLeader(host: ReachedHost): boolean {

@@ -197,6 +197,8 @@ export interface ObservedEtcd {
   /** The quorum has confirmed that read, but the probe could not log in to get its result. */
   wantsUser?: boolean
   login?: ObservedLogin
+  /** The member has said so, although it tells its status only after a login. See `isLeaderless`. */
+  lacksLeader?: boolean
   /** `LOCAL REMOTE 01`, the format of /proc/net/tcp, for established connections to the peers' ports. Absent if not read. */
   peerConnections?: readonly string[]
   /** Only a read without quorum succeeded, as on a learner or on a member without leader. */

@@ -1,6 +1,6 @@
 import { warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster } from '../inventory/model.ts'
-import { memberList } from '../observe/members.ts'
+import { isLeaderless, memberList } from '../observe/members.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isSamePlace } from '../pki/state.ts'
 import type { PkiStore } from '../pki/store.ts'
@@ -11,9 +11,7 @@ import { recoverAdvice } from './quorum/lost.ts'
  * edit of the inventory changes that.
  */
 export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): Problem[] {
-  const waits = reachedHosts(observed).some(
-    ([, { etcd }]) => etcd?.status !== undefined && etcd.status.leader === undefined,
-  )
+  const waits = reachedHosts(observed).some(([, on]) => isLeaderless(on))
   if (!waits || memberList(observed) !== undefined) return []
   const members = store?.formed?.members ?? []
   const missing = members.filter((member) => !cluster.nodes.some((node) => isSamePlace(node, member)))

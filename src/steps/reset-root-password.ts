@@ -8,7 +8,7 @@ import { memberArguments } from '../observe/members.ts'
 import { hostChange } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
 
-/** A snapshot has the password that root had at its time, which nobody may know any more. Sets the present one after a restore. */
+/** A snapshot has the password that root had at its time, which may be forgotten. Sets the present one after a restore. */
 export const resetRootPassword: EtcdStep = {
   name: 'password of root',
   barrier: true,

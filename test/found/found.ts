@@ -11,6 +11,8 @@ export interface FoundCluster {
   endpoints: readonly string[]
   /** Paths on the controller. The cluster accepts this client certificate. */
   tls?: ClientFiles
+  /** The path of the CA's key on the controller, if it is on no host. */
+  caKey?: string
   /** What the other tool does later and that can end a member, such as `apt purge`. Each returns its output. */
   later?: Readonly<Record<string, (host: NodeName) => Promise<string>>>
 }

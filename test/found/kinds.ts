@@ -8,6 +8,7 @@ import { k3s } from './kinds/k3s.ts'
 import { kubeadm } from './kinds/kubeadm.ts'
 import { kubespray, kubesprayDocker, kubesprayEvents } from './kinds/kubespray.ts'
 import { managed, managers } from './kinds/managed.ts'
+import { pigsty } from './kinds/pigsty.ts'
 import { rke2 } from './kinds/rke2.ts'
 import { rpm } from './kinds/rpm.ts'
 import { discovery, staticAndDiscovery } from './kinds/static-and-discovery.ts'
@@ -34,6 +35,7 @@ export const kinds: Readonly<Record<string, FoundKind>> = {
   discovery,
   k3s,
   rpm,
+  pigsty: pigsty(),
   'docker-run': dockerRun,
   apisix,
   rke2,

@@ -78,7 +78,7 @@ for file in $passwords; do
   [ -r "$file" ] || continue
   attempt "$@"
   case $code:$errors in
-  0:*) [ "${LOGIN:-}" != report ] || echo "logged in with $(sha256sum <"$file")" >&2; finish ;;
+  0:*) [ "${LOGIN:-}" != report ] || errors="${errors}logged in with $(sha256sum <"$file")$nl"; finish ;;
   *'authentication failed'*) ;;
   *) break ;;
   esac

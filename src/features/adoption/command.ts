@@ -21,7 +21,7 @@ export async function adopt(addresses: readonly string[], options: AdoptOptions)
 
 function misuse(
   addresses: readonly string[],
-  { convert, revert, binaries }: AdoptOptions,
+  { convert, revert, binaries, rootPassword }: AdoptOptions,
   isChange: boolean,
 ): Error | undefined {
   if (convert === true && revert !== undefined) return usageError('--convert and --revert exclude each other')
@@ -32,6 +32,8 @@ function misuse(
     )
   if (isChange && binaries !== undefined)
     return usageError('--binaries is only for the first step', 'set binaries in the inventory: docs/air-gapped.md')
+  if (isChange && rootPassword !== undefined)
+    return usageError('--root-password is only for the first step', 'set auth.root.password in the inventory')
   if (!isChange && addresses.length === 0)
     return usageError(
       'give the address of a host where a member of the cluster runs',

@@ -20,6 +20,7 @@ import { obstaclesTo } from './obstacles/obstacles.ts'
 import { adoptJson, reportLines } from './report.ts'
 import { surveyCluster, type Survey } from './survey/survey.ts'
 import { validInventory } from './inventory/valid-inventory.ts'
+import { authNotes, refuseWrongPassword, rootOf, withAuth } from './inventory/auth-of.ts'
 
 export interface InspectOptions extends Pick<
   InitOptions,
@@ -30,6 +31,8 @@ export interface InspectOptions extends Pick<
   nodes?: string
   port?: number
   binaries?: string
+  /** `prompt`, `env:NAME` or `file:PATH`. */
+  rootPassword?: string
 }
 
 /** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
@@ -44,6 +47,8 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
     const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${cleanLine(line)}\n`)
     const ssh = await sshOf(addresses, options, file)
     const binaries = await binariesOf(options.binaries, file)
+    const reveal = secretReader(ask)
+    const auth = await rootOf(options.rootPassword, file, reveal)
     const survey = await surveyCluster(addresses, {
       command: 'adopt',
       options,
@@ -53,15 +58,18 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
           print(`${event.host}: ${event.what}, ${event.durationMs} ms`)
       },
       ask,
-      reveal: secretReader(ask),
+      reveal,
       signal,
       file,
       ssh,
       binaries,
+      auth,
       places: placesOf(options.nodes),
       port: options.port,
     })
-    const found = withBinaries(inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh }), binaries)
+    refuseWrongPassword(survey)
+    const plain = inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh })
+    const found = withBinaries(withAuth(plain, survey, auth), binaries)
     const { raw, examined } = validInventory(found, file)
     if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
     await createInventory(
@@ -78,6 +86,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
     else
       for (const line of [
         ...reportLines(survey, json),
+        ...authNotes(survey, auth),
         ...needLines(needs),
         ...notes,
         ...nextLines(options, json.obstacles.length),

@@ -13,6 +13,7 @@ import { leftOutProblems } from './checks.ts'
 import { databasesOf, defragPays, isOutOfSpace, type Database } from './databases.ts'
 import { fullOn, growthPerDay } from './growth.ts'
 import { spaceText, type SpaceJson } from './report.ts'
+import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
 export interface SpaceOptions extends ChangeOptions {
   keys?: true
@@ -35,6 +36,8 @@ export async function space(options: SpaceOptions): Promise<ExitCode> {
 
 async function readSpace(session: Session, { keys }: SpaceOptions): Promise<SpaceJson> {
   const { cluster, observed } = await observeMembers(session)
+  // Older releases tell their sizes without a login.
+  if (databasesOf(observed).length === 0) refuseWithoutLogin(cluster, observed)
   const [databases, compactedBy, allBackups = []] = await Promise.all([
     withPartInUse(session, databasesOf(observed)),
     observeCompactor({ ...session, cluster }, observed),

@@ -14,6 +14,7 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { memberCertificates } from '../../observe/member-certificates.ts'
 import type { StatusSection } from '../../session/status-section.ts'
 import { operationStatus } from './operation.ts'
+import { loginWarnings } from './login.ts'
 
 export function statusOf(reading: StatusReading, sections: readonly StatusSection[]): ClusterStatus {
   const { cluster, observed, now } = reading
@@ -30,7 +31,8 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
   const members = judged.map(({ member, verdict }) => memberStatus(reading, readings, { member, verdict, ...whole }))
   const clusterId = readings.map((member) => member.status?.clusterId).find((id) => id !== undefined)
   const parts = sections.map((section) => section.evaluate({ ...reading, clusterId }, reading.ofSections?.get(section)))
-  const warnings = [...reading.warnings, ...parts.flatMap((part) => part.warnings ?? [])]
+  const logins = loginWarnings(reading)
+  const warnings = [...logins, ...reading.warnings, ...parts.flatMap((part) => part.warnings ?? [])]
   const status = {
     v: 1 as const,
     type: 'status' as const,
@@ -57,7 +59,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     ...(reading.integrity && { integrity: reading.integrity }),
     brokenLinks: brokenLinks(members),
     operation: operationStatus(reading),
-    drift: driftStatus(reading),
+    drift: driftStatus(reading, logins),
     ...(Object.assign({}, ...parts.map(({ json }) => json)) as SectionsJson),
     warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
   }
@@ -131,7 +133,9 @@ function quorumStatus(
   }
 }
 
-function driftStatus({ drift }: StatusReading): DriftStatus {
+function driftStatus({ drift }: StatusReading, logins: readonly unknown[]): DriftStatus {
+  if (logins.length > 0 && drift.kind === 'seen')
+    return { notSeen: 'etcd-deploy cannot log in', changes: [], refused: [] }
   if (drift.kind === 'not-seen') return { notSeen: drift.why, changes: [], refused: [] }
   const changes = drift.changes.map(({ takesDown, host, what, why }) => {
     return { host, what, why, restarts: takesDown !== undefined }

@@ -2,6 +2,7 @@ import { basename } from 'node:path/posix'
 import { DeployError } from '../../base/errors.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { Health } from './model.ts'
+import { isLeaderless } from '../../observe/members.ts'
 
 export interface Judged {
   health: Health
@@ -83,7 +84,7 @@ function judgeHost(host: NonNullable<MemberReading['host']>, { status }: MemberR
       trouble: `${unit.active === 'failed' ? 'it has failed' : 'it does not run'}${result}${restarts}${next}`,
     }
   }
-  if (status !== undefined && status.leader === undefined)
+  if (status === undefined ? isLeaderless(host) : status.leader === undefined)
     return { health: 'unhealthy', trouble: 'it has no leader, because it has lost its peers' }
   return { health: 'unhealthy', trouble: etcd === undefined ? 'it does not answer' : mainLine(etcd.trouble) }
 }

@@ -32,6 +32,7 @@ export function readEtcd(output: ProbeOutput | undefined): ObservedEtcd | undefi
     healthy: health.code === 0 || isRefused,
     ...(isRefused && { wantsUser: true }),
     ...(login && { login }),
+    ...(answer('watch').text.includes('etcdserver: no leader') && { lacksLeader: true }),
     peerConnections: answer('connected')
       .text.split('\n')
       .filter((line) => line !== ''),

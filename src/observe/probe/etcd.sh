@@ -48,6 +48,9 @@ ask_status() {
   code=0; output=$(etcdctl_soon endpoint status -w json 2>&1) || code=$?
   printf '%s\nexit %s\n' "$output" "$code" | sed 's/^/status /'
   case $output in *'"raftAppliedIndex"'*) ;; *'"version"'*) ask alarms alarm list ;; esac
+  # Newer releases tell their status only after a login, which needs a leader. A watch is refused for that reason before any login.
+  [ "$code" != 0 ] && wants_user "$output" || return 0
+  LOGIN=never timeout -k 1 2 "$etcdctl" watch etcd-deploy/any 2>&1 | sed 's/^/watch /'
 }
 ask members member list -w json &
 ask_status &

@@ -6,6 +6,7 @@ import { pathText, type InventoryProblem } from '../../inventory/describe.ts'
 import type { AskPerson } from '../../ui/ask.ts'
 import type { CommonOptions } from '../options.ts'
 import { nameProblem } from '../../inventory/names.ts'
+import type { SecretOption } from '../../inventory/define.ts'
 
 export interface InitOptions extends CommonOptions {
   cluster?: string
@@ -117,10 +118,17 @@ function keyPath(path: string, file: string): string {
 
 function sudoIn(answer: string): unknown {
   if (answer === 'yes' || answer === 'no') return answer === 'yes'
-  if (answer === 'prompt') return { password: 'prompt' }
-  const [, from, where] = /^(env|file):(.+)$/.exec(answer) ?? []
-  if (from !== undefined) return { password: { [from]: where } }
+  const password = secretIn(answer)
+  if (password !== undefined) return { password }
   return new Error(`${JSON.stringify(answer)} is none of yes, no, prompt, env:NAME, file:PATH`)
+}
+
+/** Converts `prompt`, `env:NAME` or `file:PATH` to the source of a secret in an inventory. */
+export function secretIn(text: string): SecretOption | undefined {
+  if (text === 'prompt') return text
+  const [, from, where = ''] = /^(env|file):(.+)$/.exec(text) ?? []
+  if (from === undefined) return undefined
+  return from === 'env' ? { env: where } : { file: where }
 }
 
 function unanswered(missing: readonly Question[]): DeployError {

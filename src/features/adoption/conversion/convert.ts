@@ -4,7 +4,7 @@ import { refuse } from '../../../engine/refuse.ts'
 import { refusedError, type ExitCode } from '../../../base/errors.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { starterText } from '../../../etcd/found-member.ts'
-import type { NodeName } from '../../../inventory/model.ts'
+import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import { revocationsOf } from '../../../observe/found/admission.ts'
 import { warnOfV2Keys } from '../../../observe/v2-keys.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
@@ -30,7 +30,7 @@ import { obstaclesOf, pairsOf } from '../survey/found-members.ts'
 import { hostNotes } from '../obstacles/host-obstacles.ts'
 import { unkeptSettings } from '../obstacles/unkept.ts'
 import { keepBinaries } from './keep-binaries.ts'
-import { asksForUser, installRootCertificate } from '../survey/root-certificate.ts'
+import { asksForUser, installRootCertificate, lendRootCertificate } from '../survey/root-certificate.ts'
 import { securePeerUrl } from './secure-peer-url.ts'
 import { refuseUnread } from '../survey/unread-hosts.ts'
 import { adopting } from '../change.ts'
@@ -43,28 +43,39 @@ const operationName = 'adopt'
 export function convert(options: ConvertOptions): Promise<ExitCode> {
   return withSession({ command: 'adopt --convert' }, options, async (session) => {
     refuseHalfGiven(options)
-    let cluster = session.cluster
+    let members = { cluster: session.cluster, isRootLent: false }
     return runOperation(session, options, {
       name: operationName,
       cancellation: { undo: () => Promise.resolve() },
       observe: async () => {
-        let read = await observeMembers(session)
-        if (asksForUser(read.observed)) {
-          const annotated = { ...session, cluster: read.cluster }
-          const etcds = await foundEtcds(annotated, [...read.observed.hosts.keys()])
-          const { observed } = read
-          const check = () => checkWithoutLogin(annotated, options, etcds, observed)
-          if (await installRootCertificate(annotated, etcds, observed, check)) read = await observeMembers(session)
-        }
-        cluster = read.cluster
-        return read.observed
+        const { observed, ...read } = await observeAsRoot(session, options)
+        members = read
+        return observed
       },
-      decide: (found) => decide({ ...session, cluster }, options, found),
+      decide: (found) => decide({ ...session, cluster: members.cluster }, options, { ...found, ...members }),
     })
   })
 }
 
-async function decide(session: Session, options: ConvertOptions, { observed, own }: Found): Promise<Plan | undefined> {
+async function observeAsRoot(
+  session: Session,
+  options: ConvertOptions,
+): Promise<{ cluster: Cluster; observed: ObservedState; isRootLent: boolean }> {
+  const { cluster, observed } = await observeMembers(session)
+  if (!asksForUser(observed)) return { cluster, observed, isRootLent: false }
+  const annotated = { ...session, cluster }
+  const etcds = await foundEtcds(annotated, [...observed.hosts.keys()])
+  const check = () => checkWithoutLogin(annotated, etcds, observed)
+  const lent = await lendRootCertificate(annotated, { etcds, observed, given: await givenCas(options), check })
+  if (lent === undefined) return { cluster, observed, isRootLent: false }
+  return { ...(await observeMembers({ ...session, cluster: lent })), isRootLent: true }
+}
+
+async function decide(
+  session: Session,
+  options: ConvertOptions,
+  { observed, own, isRootLent }: Found & { isRootLent: boolean },
+): Promise<Plan | undefined> {
   const { cluster, emit, ask } = session
   const open = reachedHosts(observed).flatMap(([name, on]) =>
     (on.found !== undefined || on.files.has(layoutOf(cluster).adopting)) && session.on?.has(name) !== false
@@ -137,7 +148,8 @@ async function decide(session: Session, options: ConvertOptions, { observed, own
         await importCertificates(session, all, { clusterId, given })
       } else if (cluster.tls.mode !== 'off')
         await store.revoke(revocationsOf(all.values()), crlTimes(cluster, new Date()))
-      const ready = etcds.size === 0 ? session : await keepBinaries(session, etcds, observed)
+      const withBinaries = etcds.size === 0 ? session : await keepBinaries(session, etcds, observed)
+      const ready = isRootLent ? await installRootCertificate(withBinaries, observed) : withBinaries
       await securePeerUrl(session, observed)
       const { default: playbook } = await import('../../../../playbooks/adopt.ts')
       const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
@@ -147,15 +159,13 @@ async function decide(session: Session, options: ConvertOptions, { observed, own
   }
 }
 
-/** The checks that can come before the certificate of root is installed. Health, alarms and the member list need that login. */
+/** The checks that can come before the key of the CA is read for a certificate of root. The others need that login. */
 async function checkWithoutLogin(
   session: Session,
-  options: ConvertOptions,
   all: ReadonlyMap<NodeName, FoundEtcd>,
   observed: ObservedState,
 ): Promise<void> {
   const { cluster } = session
-  await givenCas(options)
   const etcds = new Map([...all].filter(([name]) => session.on?.has(name) !== false))
   const obstacles = [
     // The missing login is no obstacle, as the certificate will provide it.

@@ -17,11 +17,6 @@ import type { AdoptedPki } from '../../../pki/open.ts'
 import { Secret } from '../../../base/secret.ts'
 import type { Session } from '../../../session/session.ts'
 
-/** The CA that has signed the server certificates of the members. */
-export function foundCa(etcds: ReadonlyMap<NodeName, FoundEtcd>): FoundCa | undefined {
-  return foundCas(etcds)[0]
-}
-
 /**
  * Creates `pki/` with the certificates and keys that the members use now, so that a conversion changes none of them. Without TLS, it only records
  * the cluster. `given`: the CAs with their keys, if the user has them.
@@ -51,7 +46,8 @@ export async function importCertificates(
   await session.state.adoptPki(cluster.tls, pki)
 }
 
-async function withKey(session: Session, { at, given, ...ca }: FoundCa): Promise<StorableCa> {
+/** Reads the key from its host, unless the user has named it. */
+export async function withKey(session: Session, { at, given, ...ca }: FoundCa): Promise<StorableCa> {
   const key = given ?? (at && (await readKeys(session, at.name, [at.key]))[0])
   if (key === undefined || matchesKey(ca.certificate, key)) return { ...ca, key }
   throw refusedError({ message: `the key does not belong to "${ca.certificate.subject}", the CA of the members` })

@@ -29,6 +29,11 @@ export const standIn = {
   service: { name: 'etcd-found' },
 }
 
+/** Relative paths of an inventory start at its own directory, and those of the command line at the present one. */
+export function besideInventory(path: string, file: string): string {
+  return isAbsolute(path) || path.startsWith('~/') ? path : `./${relative(dirname(file), resolve(path))}`
+}
+
 const forms =
   "name a tarball or a directory on this machine, a mirror such as 'https://host/v{version}/{file}', installed:DIRECTORY on the hosts, official or source"
 
@@ -39,7 +44,6 @@ async function sourceIn(text: string, file: string): Promise<unknown> {
   if (installed !== undefined) return { installed }
   const found = await stat(text).catch(() => undefined)
   if (found === undefined) throw usageError(`--binaries: ${JSON.stringify(text)} does not exist`, forms)
-  // Relative paths of an inventory start at its own directory.
-  const path = isAbsolute(text) ? text : `./${relative(dirname(file), resolve(text))}`
+  const path = besideInventory(text, file)
   return found.isDirectory() ? { folder: path } : { file: path }
 }

@@ -26,6 +26,7 @@ function remove(raw: Raw, path: InventoryProblem['path']): boolean {
   // Two members on one host, or at one address: the first one leads to the cluster.
   if (top === 'nodes' && ['address', 'ssh'].includes(key))
     return Object.keys(at(raw, ['nodes'])).length > 1 && removeAt(raw, [top, node])
+  if (top === 'auth' && node !== 'root') return removeAt(raw, keys.slice(0, 3))
   if (!['nodes', 'settings', 'tls', 'service', 'paths'].includes(top)) return false
   // A rule may name a key that is missing, such as the second of two that must fit together.
   const least = top === 'nodes' ? 3 : top === 'settings' ? 1 : 2

@@ -13,6 +13,9 @@ export interface Obstacle {
   next: string
 }
 
+export const withPassword =
+  'delete the new inventory, and run adopt again with --root-password prompt, env:NAME or file:PATH'
+
 export function obstaclesTo(
   survey: Survey,
   now: Date,
@@ -70,17 +73,16 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
 
 type Found = (message: string, next: string) => Obstacle[]
 
-function loginOf(etcd: FoundEtcd, { members }: Survey, now: Date, found: Found): Obstacle[] {
+function loginOf(etcd: FoundEtcd, { members, hasPassword }: Survey, now: Date, found: Found): Obstacle[] {
   if (!logsInByCertificate(etcd))
-    return found(
-      "etcd's authentication is on, and users log in only by password (no client-cert-auth), which etcd-deploy cannot do",
-      'disable it, and leave it off while etcd-deploy manages the cluster: etcdctl --user root auth disable',
-    )
+    return hasPassword === true
+      ? []
+      : found("etcd's authentication is on, and users log in only by password (no client-cert-auth)", withPassword)
   const hasRoot = clientCertificates(etcd, now)[0]?.cert.chain[0]?.name.cn === 'root'
   if (hasRoot || members.some((each) => each.etcd !== undefined && caKeyOf(each.etcd) !== undefined)) return []
   return found(
     "etcd's authentication is on, and the host has no certificate with the common name root",
-    'disable it during the conversion: etcdctl --user root auth disable',
+    'name the key of the CA with --ca-cert and --ca-key when you convert, or disable it meanwhile: etcdctl --user root auth disable',
   )
 }
 

@@ -14,11 +14,9 @@ export type Answers = ReadonlyMap<string, string>
 export async function askFound(connection: Connection, etcd: FoundEtcd, signal: AbortSignal): Promise<Answers> {
   if (etcd.etcdctl === undefined) return new Map()
   const host = hostOf(new Map([['', connection]]), '')
-  const { pid, access } = asMember(etcd, new Date())
-  const lines = [access.url, pid, access.etcdctl, access.url, access.ca, access.cert, access.key]
   const mayHaveV2 = etcd.version !== '' && !atLeast(etcd.version, '3.6.0')
   const folders = [etcd.dataDir, etcd.walDir ?? `${etcd.dataDir}/member/wal`].map((path) => etcd.root + path)
-  const args = ['etcd-deploy-none', '', '', '', '', lines.join('\n'), ...(mayHaveV2 ? folders : [])]
+  const args = [...foundAccess(etcd), ...(mayHaveV2 ? folders : [])]
   const output = await runScript(host, { text: script, args }, { what: 'ask etcd', signal, timeoutMs: 60_000 }).then(
     ({ stdout }) => stdout,
     (error: unknown) => {
@@ -32,6 +30,13 @@ export async function askFound(connection: Connection, etcd: FoundEtcd, signal: 
       return end === -1 ? [] : [[line.slice(0, end), line.slice(end + 1)]]
     }),
   )
+}
+
+/** The arguments of use-member.sh for an etcd of which there is no inventory yet. */
+export function foundAccess(etcd: FoundEtcd): string[] {
+  const { pid, access } = asMember(etcd, new Date())
+  const lines = [access.url, pid, access.etcdctl, access.url, access.ca, access.cert, access.key]
+  return ['etcd-deploy-none', '', '', '', '', lines.join('\n')]
 }
 
 const script = shellFile(import.meta.url, './ask-found.sh')

@@ -26,7 +26,14 @@ export function obstaclesOf(
   isAuthOn = asksForUser(observed),
 ): Obstacle[] {
   const members = cluster.nodes.map((node) => surveyed(cluster, node, etcds.get(node.name), observed))
-  const survey = { clusterId: '', members, isAuthOn, v2Keys: [], besides: [] }
+  const survey = {
+    clusterId: '',
+    members,
+    isAuthOn,
+    hasPassword: cluster.auth?.root !== undefined,
+    v2Keys: [],
+    besides: [],
+  }
   return obstaclesTo(survey, new Date(), ({ etcd }) => etcd !== undefined)
 }
 

@@ -17,6 +17,8 @@ export interface Reaching extends Connecting {
   ssh: unknown
   /** The `binaries` of the new inventory, from which a host without etcdctl gets one. */
   binaries: unknown
+  /** The `auth` with the password of root, if the user has named it. */
+  auth?: Raw | undefined
 }
 
 export interface Reached {
@@ -42,12 +44,13 @@ export async function reachHosts(
   if (fresh.length === 0) return
   const examine = (some: readonly string[]) => {
     const nodes = Object.fromEntries(some.map((address) => [hostName(address, fresh.indexOf(address)), { address }]))
-    const { ssh, binaries } = about
+    const { ssh, binaries, auth } = about
     const raw: Raw = {
       ...standIn,
       nodes,
       ...(ssh !== undefined && { ssh }),
       ...(binaries !== undefined && { binaries }),
+      ...(auth !== undefined && { auth }),
     }
     return examineInventory(raw, { file: about.file, connects: true })
   }

@@ -4,49 +4,79 @@ import { hostOf } from '../../../engine/observe.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
-import type { NodeName } from '../../../inventory/model.ts'
+import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { logsInByCertificate } from '../../../observe/found/admission.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { KeyPair } from '../../../pki/ca.ts'
+import { makeLeaf } from '../../../pki/leaf.ts'
+import { notConfirmed } from '../../../session/confirm.ts'
+import { lend, newLoanFolder } from '../../../session/login/lend.ts'
 import type { Session } from '../../../session/session.ts'
-import { foundCa, importCertificates } from '../conversion/import-certificates.ts'
-import { lacksLogin } from '../../../observe/login.ts'
+import { withKey } from '../conversion/import-certificates.ts'
+import { foundCas } from './found-cas.ts'
 
-/** With etcd's authentication on, a member answers only its users. It knows a client certificate's user by the common name. */
+/** With etcd's authentication on, a member answers only its users. True if no certificate on its host is one that may read. */
 export function asksForUser(observed: ObservedState): boolean {
-  return reachedHosts(observed).some(([, on]) => on.found !== undefined && lacksLogin(on))
+  return reachedHosts(observed).some(([, { found, etcd }]) => found !== undefined && etcd?.login !== undefined)
+}
+
+interface Lending {
+  etcds: ReadonlyMap<NodeName, FoundEtcd>
+  observed: ObservedState
+  /** The CAs whose keys the user has named. */
+  given: readonly KeyPair[] | undefined
+  /** Runs before the question, and throws to refuse. */
+  check(): Promise<void>
 }
 
 /**
- * Issues a certificate for the user root with the key of the members' CA, and installs it beside our settings on each host. There the next
- * search finds it. Returns false if the user refuses, or if no key was found. `check` runs before the question, and throws to refuse.
+ * Issues a certificate for the user root with the key of the members' CA, and lends it to the hosts. So all checks can run before anything
+ * is written there or in `pki/`. Returns the cluster that logs in with it, or undefined if the key is unknown.
  */
-export async function installRootCertificate(
+export async function lendRootCertificate(
   session: Session,
-  etcds: ReadonlyMap<NodeName, FoundEtcd>,
-  observed: ObservedState,
-  check: () => Promise<void>,
-): Promise<boolean> {
+  { etcds, observed, given, check }: Lending,
+): Promise<Cluster | undefined> {
   const { cluster, connections, signal, ask } = session
-  const key = foundCa(etcds)?.at
-  const clusterId = reachedHosts(observed).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
-  if (key === undefined || clusterId === undefined || ![...etcds.values()].every(logsInByCertificate)) return false
+  const [ca] = foundCas(etcds, given)
+  if (ca === undefined || (ca.given ?? ca.at) === undefined || ![...etcds.values()].every(logsInByCertificate))
+    return undefined
   await check()
-  const question = `etcd's authentication is on. Issue a certificate for its user root, with the key of the CA in ${key.key} on ${key.name}?`
-  if (!(await ask.confirm(question, '--yes'))) return false
-  const known = await session.state.openPkiToSign()
-  if (known === undefined) await importCertificates(session, etcds, { clusterId, given: undefined })
-  const store = known ?? (await session.state.openPkiToSign())
-  if (store === undefined) return false
+  const where = ca.given === undefined ? ` in ${ca.at?.key} on ${ca.at?.name}` : ''
+  const question = `etcd's authentication is on. Issue a certificate for its user root, with the key of the CA${where}?`
+  if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
+  const { certificate, key } = await withKey(session, ca)
+  if (key === undefined) return undefined
+  const request = { kind: 'client', cn: 'root', subject: {}, days: 2, key: cluster.tls.key } as const
+  const times = issueTimes(observed, Date.now(), request.days)
+  const leaf = await makeLeaf({ certificate, key }, { ...request, ...times, dnsNames: [], ipAddresses: [] })
+  const folder = newLoanFolder()
+  const paths = { cert: `${folder}/root.crt`, key: `${folder}/root.key` }
+  const files = new Map([
+    [paths.cert, Buffer.from(leaf.certificate.pem)],
+    [paths.key, Buffer.from(leaf.key.reveal())],
+  ])
+  const options = { what: 'lend the certificate of root', signal }
+  await Promise.all([...etcds.keys()].map((name) => lend(hostOf(connections, name), { folder, files }, options)))
+  return loggingInWith(cluster, paths)
+}
+
+/** Installs the certificate of root from `pki/` beside our settings on each host, where later searches find it. */
+export async function installRootCertificate(session: Session, observed: ObservedState): Promise<Session> {
+  const { cluster, connections, signal } = session
+  const store = await session.state.openPkiToSign()
+  if (store === undefined) return session
   if (store.leaf(adminName, 'client') === undefined) {
     const requests = leafRequests(cluster, new Map(reachedHosts(observed))).filter(({ name }) => name === adminName)
     const times = issueTimes(observed, Date.now(), cluster.tls.leafDays)
     await store.issue(requests.map((request) => ({ ...request, ...times })))
   }
   // The state directory shows that the files beside it are ours.
-  const { adminDir, stateDir } = layoutOf(cluster)
+  const { adminDir, adminCert, adminKey, stateDir } = layoutOf(cluster)
+  const found = cluster.nodes.filter((node) => node.found !== undefined)
   await Promise.all(
-    cluster.nodes.map(async (node) => {
+    found.map(async (node) => {
       const files = certificateFiles(cluster, node, store, [])
         .flatMap((group) => group.files)
         .filter(({ path }) => path.startsWith(`${adminDir}/`))
@@ -63,5 +93,13 @@ export async function installRootCertificate(
         throw new DeployError({ host: node.name, message: 'the certificate could not be installed', answered: stderr })
     }),
   )
-  return true
+  return { ...session, cluster: loggingInWith(cluster, { cert: adminCert, key: adminKey }) }
+}
+
+function loggingInWith(cluster: Cluster, paths: { cert: string; key: string }): Cluster {
+  const nodes = cluster.nodes.map((node) => {
+    const { found } = node
+    return found === undefined ? node : { ...node, found: { ...found, access: { ...found.access, ...paths } } }
+  })
+  return { ...cluster, nodes }
 }

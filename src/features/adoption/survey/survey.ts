@@ -13,6 +13,9 @@ import { closeAll } from '../../../session/connect.ts'
 import { checkKind } from './kinds.ts'
 import { initialMembers, isSameCluster, presumedMembers } from './presumed-members.ts'
 import { reachHosts, type Askable, type Reached, type Reaching } from './reach-hosts.ts'
+import { loginIn, type ObservedLogin } from '../../../observe/parse/login.ts'
+import { readAuth, type FoundAuth } from '../../auth/api.ts'
+import { foundAccess } from './ask-found.ts'
 
 /** A running cluster that etcd-deploy has not set up, as its hosts and its own member list show it. */
 export interface Survey {
@@ -21,6 +24,10 @@ export interface Survey {
   /** No member has reported the list, so it comes from their settings. */
   isPresumed?: boolean
   isAuthOn: boolean
+  /** The password of root is known. */
+  hasPassword?: boolean
+  /** The users and roles, if authentication is on and they could be read. */
+  users?: FoundAuth | undefined
   /** The first keys of the API that etcd had before version 3. */
   v2Keys: readonly string[]
   /** Other clusters on these hosts. */
@@ -39,6 +46,7 @@ export interface SurveyedMember {
   trouble?: string | undefined
   /** It answers only users of etcd's authentication. */
   wantsUser?: boolean
+  login?: ObservedLogin | undefined
 }
 
 /** The release that a member runs. */
@@ -88,9 +96,27 @@ async function surveyWith(
     members,
     isPresumed,
     isAuthOn: answers.some((each) => each.has('auth')),
+    hasPassword: about.auth !== undefined,
+    users: await usersOf(members, hosts, about),
     v2Keys: (answers[0]?.get('v2') ?? '').split(' ').filter((key) => key !== ''),
     besides: found.flatMap(({ etcd }) => (own.has(etcd) || etcd.isEmbedded === true ? [] : [etcd])),
   }
+}
+
+/** Asks the first member that has let us read. */
+async function usersOf(
+  members: readonly SurveyedMember[],
+  hosts: ReadonlyMap<string, Reached>,
+  { signal, emit }: Surveying,
+): Promise<FoundAuth | undefined> {
+  const { etcd, address = '' } = members.find(({ wantsUser, trouble }) => wantsUser === true && !trouble) ?? {}
+  const connection = hosts.get(address)?.connection
+  if (etcd === undefined || connection?.kind !== 'connected') return undefined
+  return readAuth(connection.host, foundAccess(etcd), signal).catch((error: unknown) => {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    emit({ type: 'warning', host: address, message: `${error.message}: ${error.answered}` })
+    return undefined
+  })
 }
 
 /** One of the given hosts is enough: the others may be dead members. */
@@ -190,6 +216,7 @@ async function memberAt(
         error: undefined,
         trouble: answers.get('trouble'),
         wantsUser: answers.has('auth'),
+        login: loginIn(`#@ ${answers.get('#@')}`),
       }
   }
   const why = reached.etcds.length === 0 ? 'no etcd runs there' : 'the etcd there is another member, or does not answer'

@@ -4,7 +4,7 @@ import { quorumOf } from '../../../etcd/quorum.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../../observe/member-data.ts'
-import { isHealthy, memberList, memberOfNode } from '../../../observe/members.ts'
+import { isHealthy, isLeaderless, memberList, memberOfNode } from '../../../observe/members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
 import { checkSameMembers } from '../restore/situation.ts'
 import { namesOf } from '../restore/members.ts'
@@ -28,10 +28,7 @@ export function checkNoLeader({ service }: Cluster, observed: ObservedState): Pr
     })
   // A learner holds no elections, so it never forgets its last leader. After a start, a member becomes ready only with a leader.
   return hosts
-    .filter(
-      ([, { unit, etcd }]) =>
-        unit.active === 'active' && (etcd?.status === undefined || etcd.status.leader !== undefined),
-    )
+    .filter(([, on]) => on.unit.active === 'active' && !isLeaderless(on))
     .flatMap(([name, { etcd }]) =>
       refusalOn(name, {
         message: 'the member runs, but it is unknown whether it has a leader',

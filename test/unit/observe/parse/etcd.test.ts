@@ -32,3 +32,11 @@ test.each([
   const etcd = readEtcd({ code: 0, stdout: `${lines.join('\n')}\n`, firstLineAtMs: 0 })
   expect({ healthy: etcd?.healthy, login: etcd?.login }).toEqual({ healthy, login })
 })
+
+test.each([
+  ['etcdserver: no leader', true],
+  ['etcdserver: user name is empty', undefined],
+])('a member without a status that refuses a watch with "%s" lacks a leader: %s', (reason, lacksLeader) => {
+  const stdout = `health exit 1\nstatus exit 2\nwatch watch was canceled (${reason})\n`
+  expect(readEtcd({ code: 0, stdout, firstLineAtMs: 0 })?.lacksLeader).toBe(lacksLeader)
+})

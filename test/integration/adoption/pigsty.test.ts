@@ -1,0 +1,56 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { pigstyRootPassword, pigstyUser } from '../../found/kinds/pigsty.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { expectNoLoans } from '../login/passwords.ts'
+import { expectDone } from '../support/run-events.ts'
+import { foundSite, type FoundSite } from './found-site.ts'
+
+const hosts: NodeName[] = ['node1']
+const yes = ['--yes', '--allow-downtime']
+
+describe('a cluster like that of Pigsty, whose users log in by password', { timeout: 400_000 }, () => {
+  const folder = mkdtempSync(join(tmpdir(), 'root-password-'))
+  const file = join(folder, 'password')
+  let site: FoundSite
+
+  beforeAll(async () => {
+    site = await foundSite('pigsty', hosts)
+  })
+  afterAll(() => {
+    site.remove()
+    rmSync(folder, { recursive: true })
+  })
+
+  test('adopt refuses a wrong password', async () => {
+    writeFileSync(file, 'another\n')
+    const { run } = await site.look('--root-password', `file:${file}`)
+    expect(JSON.parse(run.stdout)).toMatchObject({ error: { code: 'root-password-wrong' } })
+  })
+
+  test('adopt writes its users and roles, and status works at once', async () => {
+    writeFileSync(file, `${pigstyRootPassword}\n`)
+    const { run, answer } = await site.look('--root-password', `file:${file}`)
+    expect(answer, run.stdout + run.stderr).toMatchObject({ auth: true, needs: [], obstacles: [] })
+    expect(site.inventory()).toContain(`readWrite: ['${pigstyUser.prefix}']`)
+    expect(site.inventory()).toContain("password: 'keep'")
+    await expectDone(site.run('status'))
+    await expectNoLoans(hosts)
+  })
+
+  test('the conversion, up and the return keep the password of each user', async () => {
+    const ca = ['--ca-cert', site.found.tls?.ca ?? '', '--ca-key', site.found.caKey ?? '']
+    await expectDone(site.run('adopt --convert', ...ca, ...yes))
+    await expectDone(site.run('up'))
+    await expectDone(site.run('plan --detailed-exitcode'))
+    await expectDone(site.run('adopt --revert', 'etcd-1', ...yes))
+    const tls = '--cacert /etc/etcd/ca.crt --cert /etc/etcd/server.crt --key /etc/etcd/server.key'
+    const user = `--user ${pigstyUser.name}:${pigstyUser.password}`
+    await hostOutput(
+      'node1',
+      `/usr/bin/etcdctl --endpoints https://127.0.0.1:2379 ${tls} ${user} put ${pigstyUser.prefix}a b`,
+    )
+  })
+})
