@@ -24,7 +24,7 @@ export interface Connecting {
 
 /** `places`: all SSH addresses of nodes that may have other addresses than in the inventory. */
 export async function connectToAll(
-  cluster: Cluster | (Machines & Pick<Cluster, 'concurrency'>),
+  cluster: Machines & Pick<Cluster, 'concurrency'>,
   places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
   connecting: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
@@ -33,33 +33,40 @@ export async function connectToAll(
   // Without a terminal, an unknown host key is rejected.
   const mayAccept = options.acceptNewHostKeys === true || process.stdin.isTTY
   const targets = cluster.nodes.map(({ name, ssh }): [NodeName, SshTarget] => [name, ssh])
-  const connections = await connectAll(
-    new Map<NodeName, SshTarget | readonly SshTarget[]>([...targets, ...(places ?? [])]),
-    {
-      concurrency: cluster.concurrency,
-      signal,
-      timeoutMs: cluster.timeouts.connectMs,
-      timeoutMsOf: (name: string) => connectTimeoutMs(cluster, name, connecting),
-      onConnection,
-      revealSecret: reveal,
-      ...(attempts && { attempts }),
-      ...(isAttended && {
-        askPerson: (question: string) => ask.secret(question, 'run the command on a terminal to answer it'),
-      }),
-      ...(mayAccept && {
-        confirmHostKey: (host: string, fingerprint: string, type: string) =>
-          ask.confirm(
-            `${host} is not in known_hosts. Its ${type} key is ${fingerprint}. Trust this key?`,
-            '--accept-new-host-keys',
-          ),
-      }),
-      onWarning: (warning) => emit({ type: 'warning', ...warning }),
-      onCommand: (report) => emit({ type: 'command', ...report, durationMs: Math.round(report.durationMs) }),
-    },
-  )
-  if (!('auth' in cluster) || cluster.auth?.root === undefined) return connections
+  return connectAll(new Map<NodeName, SshTarget | readonly SshTarget[]>([...targets, ...(places ?? [])]), {
+    concurrency: cluster.concurrency,
+    signal,
+    timeoutMs: cluster.timeouts.connectMs,
+    timeoutMsOf: (name: string) => connectTimeoutMs(cluster, name, connecting),
+    onConnection,
+    revealSecret: reveal,
+    ...(attempts && { attempts }),
+    ...(isAttended && {
+      askPerson: (question: string) => ask.secret(question, 'run the command on a terminal to answer it'),
+    }),
+    ...(mayAccept && {
+      confirmHostKey: (host: string, fingerprint: string, type: string) =>
+        ask.confirm(
+          `${host} is not in known_hosts. Its ${type} key is ${fingerprint}. Trust this key?`,
+          '--accept-new-host-keys',
+        ),
+    }),
+    onWarning: (warning) => emit({ type: 'warning', ...warning }),
+    onCommand: (report) => emit({ type: 'command', ...report, durationMs: Math.round(report.durationMs) }),
+  })
+}
+
+/** The same for the hosts of members, which are lent the password of root if they ask for it. No other machine may get it. */
+export async function connectToMembers(
+  cluster: Cluster,
+  places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
+  connecting: Connecting,
+): Promise<ReadonlyMap<string, Connection>> {
+  const connections = await connectToAll(cluster, places, connecting)
+  if (cluster.auth?.root === undefined) return connections
   const { lendingPasswords } = await import('./login/lending-hosts.ts')
-  return lendingPasswords({ cluster, connections, reveal, signal })
+  const ofNodes = new Map([...connections].filter(([host]) => cluster.nodes.some(({ name }) => name === host)))
+  return new Map([...connections, ...lendingPasswords({ ...connecting, cluster, connections: ofNodes })])
 }
 
 /** Connects to all hosts, but waits only for those that are not declared dead. The others appear in `connections` before `all` resolves. */
@@ -77,7 +84,7 @@ export async function connectToLiving(
     connections.set(name, connection)
     if (beginsEarly && living.every((node) => connections.has(node.name))) ofLiving.resolve()
   }
-  const all = connectToAll(cluster, places, { ...connecting, onConnection }).then((inOrder) => {
+  const all = connectToMembers(cluster, places, { ...connecting, onConnection }).then((inOrder) => {
     connections.clear()
     for (const [name, connection] of inOrder) connections.set(name, connection)
   })
@@ -92,7 +99,7 @@ export function reconnecting(cluster: Cluster, connections: Map<string, Connecti
     attempts ??= (await import('../host/attempts.ts')).attempts()
     closeAll(new Map([...connections].filter(([each]) => each === name)))
     const alone = { ...cluster, nodes: cluster.nodes.filter((node) => node.name === name) }
-    for (const [, connection] of await connectToAll(alone, undefined, { ...connecting, attempts }))
+    for (const [, connection] of await connectToMembers(alone, undefined, { ...connecting, attempts }))
       connections.set(name, connection)
   }
 }

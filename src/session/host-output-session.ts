@@ -5,7 +5,7 @@ import type { Connection } from '../host/host.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { createAsk, type AskPerson } from '../ui/ask.ts'
 import { openRenderer } from '../ui/renderer.ts'
-import { closeAll, connectToAll, type Connecting } from './connect.ts'
+import { closeAll, connectToAll, connectToMembers, type Connecting } from './connect.ts'
 import { onInterrupt } from './interrupt.ts'
 import { narrowed } from './inventory/find-node.ts'
 import { givenFlags, type CommonOptions } from './options.ts'
@@ -87,14 +87,13 @@ async function openHosts(
   const context = { command, options, emit, ask, reveal }
   const known = attempts()
   const connect = (
-    to: Parameters<typeof connectToAll>[0],
+    open: (connecting: Connecting) => Promise<ReadonlyMap<NodeName, Connection>>,
     more: { isAttended?: false } = {},
   ): Promise<ReadonlyMap<NodeName, Connection>> =>
-    whileConnecting(signal, (attempt) =>
-      connectToAll(to, undefined, { ...context, ...more, attempts: known, signal: attempt }),
-    )
+    whileConnecting(signal, (attempt) => open({ ...context, ...more, attempts: known, signal: attempt }))
   const among = { ...cluster, nodes: cluster.nodes.filter(({ name }) => on?.has(name) ?? true) }
-  for (const [name, connection] of await connect(among)) connections.set(name, connection)
+  for (const [name, connection] of await connect((how) => connectToMembers(among, undefined, how)))
+    connections.set(name, connection)
   return {
     cluster: among,
     state,
@@ -102,10 +101,16 @@ async function openHosts(
     signal,
     write: outputWriter(),
     async reconnect(name) {
-      const machines = [...cluster.nodes, ...(cluster.deliveries ?? []).map(({ machine }) => machine)]
-      const alone = { ...cluster, nodes: machines.filter((machine) => machine.name === name) }
+      const nodes = cluster.nodes.filter((node) => node.name === name)
+      const machines = (cluster.deliveries ?? []).map(({ machine }) => machine).filter((each) => each.name === name)
       ask.isQuiet = true
-      const found = await connect(alone, { isAttended: false })
+      const found = await connect(
+        (how) =>
+          nodes.length > 0
+            ? connectToMembers({ ...cluster, nodes }, undefined, how)
+            : connectToAll({ ...cluster, nodes: machines }, undefined, how),
+        { isAttended: false },
+      )
       return found.get(name) ?? { kind: 'unreachable', error: new Error(`${name} is not in the inventory`) }
     },
   }

@@ -19,9 +19,14 @@ by_certificate() {
 
 state 'stopping the member'
 systemctl stop "$unit"
-# shellcheck disable=SC2086 # One variable a line
-(set -f; IFS=$ed_nl; exec runuser -u "$user" -g "$group" -- env -i $settings "$etcd" --listen-client-urls="$url" --client-cert-auth \
-  --cert-file="$folder/root.crt" --key-file="$folder/root.key" --trusted-ca-file="$folder/ca.crt") >"$folder/log" 2>&1 &
+(
+  for name in $(env | sed -n 's/^\(ETCD_[A-Z0-9_]*\)=.*/\1/p'); do unset "$name"; done
+  set -f; IFS=$ed_nl
+  # shellcheck disable=SC2086,SC2163 # One variable a line
+  export $settings
+  exec runuser -u "$user" -g "$group" -- "$etcd" --listen-client-urls="$url" --client-cert-auth \
+    --cert-file="$folder/root.crt" --key-file="$folder/root.key" --trusted-ca-file="$folder/ca.crt"
+) >"$folder/log" 2>&1 &
 runner=$!
 state 'setting the password'
 read_seconds; until=$((seconds + deadline)) failure=''

@@ -49,6 +49,22 @@ attempt() {
   code=${all%%"$nl"*} output=${all#"${all%%"$nl"*}"}
   case $code in '' | *[!0-9]*) code=1 ;; esac
 }
+# Without a value, `put` reads it from stdin, and would send the password to the log of every member.
+has_value() {
+  words=0 next=any
+  for word do
+    case $next:$word in
+    rest:*) words=$((words + 1)) ;;
+    *:--) next=rest ;;
+    *:--ignore-value) return 0 ;;
+    *:-*=* | *:--prev-kv | *:--ignore-lease) next=any ;;
+    *:-*) next=option ;;
+    option:*) next=any ;;
+    *) words=$((words + 1)) ;;
+    esac
+  done
+  [ "$words" -ge 3 ]
+}
 finish() {
   # etcdctl runs stty for its prompt, and warns of a login that was not needed.
   [ -z "$errors" ] || printf %s "$errors" | sed '/^stty: /d; /^{.*authentication is not enabled/d' >&2
@@ -57,8 +73,8 @@ finish() {
 }
 
 errors='' output='' code=''
-# A rejected watch would print an event.
-if [ "$command" != watch ]; then
+# A rejected watch would print an event, and the command under a lock must not run twice.
+if [ "$command" != watch ] && [ "$command" != lock ]; then
   attempt "$@"
   case $code:$errors in
   0:*) finish ;;
@@ -67,6 +83,10 @@ if [ "$command" != watch ]; then
   esac
 fi
 refusal=$errors
+if [ "$command" = put ] && ! has_value "$@"; then
+  errors="${errors}etcdctl: stdin is needed for the password of root, so give the value as the last argument$nl"
+  finish
+fi
 
 # The member hashes the password and commits the login, which short limits do not allow for on a busy host.
 for word do

@@ -12,7 +12,7 @@ import { colorsOf } from '../../ui/colors.ts'
 import { errorJson } from '../../ui/errors.ts'
 import type { ErrorLine } from '../../ui/json.ts'
 import { openRenderer } from '../../ui/renderer.ts'
-import { closeAll, connectToAll, type Connecting } from '../../session/connect.ts'
+import { closeAll, connectToMembers, type Connecting } from '../../session/connect.ts'
 import { onInterrupt } from '../../session/interrupt.ts'
 import { givenFlags, type CommonOptions } from '../../session/options.ts'
 import { secretReader } from '../../session/secrets.ts'
@@ -66,7 +66,7 @@ async function statusIn(file: string, connecting: Omit<Connecting, 'emit'>, emit
   signal.throwIfAborted()
   const { cluster, state } = await loadCluster(file, connecting.reveal)
   const emit = ofCluster(cluster, emitAll)
-  const connections = await connectToAll(cluster, undefined, { ...connecting, emit })
+  const connections = await connectToMembers(cluster, undefined, { ...connecting, emit })
   try {
     const context = { cluster, state, connections, emit, signal }
     const reading = await readStatus(context, () => readMachines(machineContext({ ...connecting, ...context })))

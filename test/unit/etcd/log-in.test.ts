@@ -59,6 +59,17 @@ test('does not log in if etcd does not ask, so that it needs no quorum', () => {
   expect(calls).not.toContain('--user')
 })
 
+test.each([
+  ['put a', false],
+  ['put a --lease 1f', false],
+  ['-w json put -- a', false],
+  ['put --lease 1f a b', true],
+  ['--command-timeout=9s put -- a -b', true],
+  ['put a --ignore-value', true],
+])('%s gets the password, which must not become a value: %s', (args, logsIn) => {
+  expect(run(args, [right]).calls.includes('--user')).toBe(logsIn)
+})
+
 test('never gives another user the password of root', () => {
   expect(run('user passwd app', [right]).status).not.toBe(0)
 })

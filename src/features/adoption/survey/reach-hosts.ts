@@ -4,7 +4,7 @@ import { nameProblem } from '../../../inventory/names.ts'
 import { examineInventory } from '../../../inventory/resolve.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { findEtcd } from '../../../session/found/find-etcd.ts'
-import { connectToAll, type Connecting } from '../../../session/connect.ts'
+import { connectToMembers, type Connecting } from '../../../session/connect.ts'
 import type { Raw } from '../../../session/inventory/answers.ts'
 import { askFound, type Answers } from './ask-found.ts'
 import { standIn } from '../inventory/binaries-option.ts'
@@ -63,7 +63,7 @@ export async function reachHosts(
     }
     return
   }
-  const connections = await connectToAll(found.cluster, undefined, about)
+  const connections = await connectToMembers(found.cluster, undefined, about)
   await Promise.all(
     fresh.map(async (address, index) => {
       const name = hostName(address, index)

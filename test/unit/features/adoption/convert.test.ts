@@ -27,7 +27,9 @@ test.each([
   const on = host(cluster, 's1', { found, etcd: { ...etcd(cluster, 's1'), ...rejecting } })
   const ask = { confirm: (question: string) => Promise.reject(new Error(question)) }
   const session = { cluster, ask, changed: new Set() } as unknown as Session
-  vi.mocked(withSession).mockImplementation((_about, _options, work) => work(session, () => Promise.resolve()))
+  vi.mocked(withSession).mockImplementation((_about, _options, work) =>
+    work(session, () => Promise.resolve(), Promise.resolve()),
+  )
   vi.mocked(observeMembers).mockResolvedValue({ cluster, observed: { hosts: new Map([['s1', on]]) } })
   vi.mocked(findEtcd).mockResolvedValue([running])
   await expect(convert({})).rejects.toThrow(end)
