@@ -12,9 +12,16 @@ export async function task<T>(
   const begunMs = performance.now()
   const end = (outcome: 'done' | 'failed'): void =>
     emit({ type: 'task-end', id, what, outcome, durationMs: Math.round(performance.now() - begunMs) })
+  let dueMs = 0
+  // A transfer reports each packet.
+  const onProgress: OnProgress = (done, total) => {
+    if (performance.now() < dueMs && done !== total) return
+    dueMs = performance.now() + 100
+    emit({ type: 'progress', id, host, what, done, total, unit: 'bytes' })
+  }
   emit({ type: 'task-begin', id, what })
   try {
-    const result = await work((done, total) => emit({ type: 'progress', id, host, what, done, total, unit: 'bytes' }))
+    const result = await work(onProgress)
     end('done')
     return result
   } catch (error) {

@@ -38,7 +38,7 @@ export async function inPieces(
   for (let { offset } = file; ;) {
     const left = ((await file.available?.(offset)) ?? file.sizeBytes) - offset
     if (left <= 0) return
-    const { length, isPacked } = nextPiece(pace)
+    const { length, isPacked } = nextPiece(pace, file.sizeBytes - offset)
     const piece = { offset, length: Math.min(length, left), isPacked }
     const begunMs = performance.now()
     await move(piece)
@@ -49,6 +49,8 @@ export async function inPieces(
 
 /** gzip is rarely faster. */
 const fastBytesPerMs = 40_000
+/** If the rest takes less, a trial of gzip can lose more than it gains. */
+const worthTrialMs = 5000
 /** Long enough for the round trip of its command not to matter. */
 const pieceMs = 20_000
 /** The time of a shorter piece is mostly that of its command. */
@@ -58,8 +60,9 @@ const mostPackedBytes = 64 * 2 ** 20
 /** A later part of the file may compress better. */
 const retryAfterPieces = 6
 
-export function nextPiece({ plain, packed, trialBytes }: Pace): Omit<Piece, 'offset'> {
-  const isPacked = plain !== undefined && plain < fastBytesPerMs && (packed === undefined || packed > 1.1 * plain)
+export function nextPiece({ plain, packed, trialBytes }: Pace, leftBytes: number): Omit<Piece, 'offset'> {
+  const isSlow = plain !== undefined && plain < fastBytesPerMs
+  const isPacked = isSlow && (packed === undefined ? leftBytes / plain > worthTrialMs : packed > 1.1 * plain)
   const speed = isPacked ? packed : plain
   const length = speed === undefined ? trialBytes : Math.ceil(speed * pieceMs)
   return { length: isPacked ? Math.min(length, mostPackedBytes) : length, isPacked }

@@ -7,7 +7,7 @@ const sizeBytes = 2 ** 30
 function secondsOf(link: number, gzip: number, share: (offset: number) => number): number {
   let [pace, offset, totalMs] = [firstPace, 0, 0]
   while (offset < sizeBytes) {
-    const next = nextPiece(pace)
+    const next = nextPiece(pace, sizeBytes - offset)
     const piece = { ...next, length: Math.min(next.length, sizeBytes - offset) }
     const durationMs = 150 + piece.length / 1000 / (piece.isPacked ? Math.min(gzip, link / share(offset)) : link)
     pace = paceAfter(pace, piece, durationMs)
