@@ -2,6 +2,7 @@
 
 folder=${0%/*}
 while used=$(stat -c %Y -- "$folder" 2>/dev/null); do
-  [ $(($(date +%s) - used)) -lt 1800 ] || exec rm -rf -- "$folder"
+  [ $(($(date +%s) - used)) -lt 1800 ] || rm -rf -- "$folder"
   sleep 2
 done
+rm -f -- "/etc/tmpfiles.d/etcd-deploy-${folder##*/}.conf"

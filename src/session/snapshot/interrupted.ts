@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 
 import { runScript } from '../../engine/run-script.ts'
@@ -35,7 +35,7 @@ export async function interruptedDownload(
       const header = parseHeader(line)
       if (header !== undefined) return { node, ageS: Number(age), kept: { token, folder, header } }
     }
-    rmSync(path, { force: true })
+    await rm(path, { force: true })
   }
   return undefined
 }

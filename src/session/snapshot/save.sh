@@ -26,6 +26,9 @@ trap 'exit 1' HUP INT TERM PIPE
 mkdir "$folder"
 if [ "$expire" ]; then
   printf '%s' "$expire" >"$folder/expire"
+  # That process does not survive a reboot.
+  at_boot=/etc/tmpfiles.d/etcd-deploy-${folder##*/}.conf
+  { printf 'R! %s\n' "$folder" "$at_boot" >"$at_boot"; } 2>/dev/null || :
   systemd-run --quiet --description='Removes an unused snapshot of etcd-deploy' /bin/sh "$folder/expire" >/dev/null 2>&1 || :
   # etcdctl writes into this file and then renames it. The link keeps its name.
   : >"$folder/db.part"

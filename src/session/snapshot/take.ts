@@ -1,3 +1,5 @@
+import { dirname, resolve } from 'node:path'
+
 import { observeMembers } from '../found/observe-members.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { task } from '../../engine/task.ts'
@@ -44,7 +46,8 @@ export async function takeSnapshot(
   const { name } = node
   if (interrupted !== undefined)
     context.emit({
-      type: 'note',
+      type: 'warning',
+      next: [`for a new one, press Ctrl-C, and delete ${dirname(resolve(file))}/.snapshot-*`],
       message: `the snapshot is that of an interrupted run, and has the data of ${durationText(1000 * interrupted.ageS)} ago`,
     })
   if (mayLackWrites)

@@ -1,4 +1,5 @@
-# Prints `complete`, or the number of bytes that an interrupted upload of this file has left. Removes the uploads of other files.
+# Prints `complete`, or the fastest program for checksums, the number of bytes that an interrupted upload of this file has left, and their
+# checksum. Removes the uploads of other files.
 
 file=$1 size=$2 directory=${1%/*}
 mkdir -p -- "$directory"
@@ -10,6 +11,8 @@ rm -f -- "$file"
 : >>"$file.part"
 arrived=$(stat -c %s -- "$file.part")
 free=$(df -Pk "$directory" | { read -r _; read -r _ _ _ free _; echo "$free"; })
-needed=$(((size - arrived) / 1024 + 1))
+# A member may use the same disk, and needs two more files for its log.
+needed=$(((size - arrived) / 1024 + 131072))
 [ "${free:-$needed}" -ge "$needed" ] || { echo "$((free / 1024)) MiB free in $directory, $((needed / 1024)) MiB needed" >&2; exit 1; }
-echo "$arrived"
+program=sha256sum; ! command -v b2sum >/dev/null || program=b2sum
+echo "$program $arrived $(head -c "$arrived" -- "$file.part" | "$program")"

@@ -1,4 +1,5 @@
-import { existsSync, linkSync, lstatSync, readdirSync, renameSync, rmSync, unlinkSync } from 'node:fs'
+import { existsSync, linkSync, lstatSync, readdirSync, renameSync, unlinkSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
 import { usageError, type DeployError } from '../../base/errors.ts'
@@ -33,13 +34,17 @@ export function abandonedParts(folder: string): Part[] {
 }
 
 /** Returns the path for this run's download. With `resumes`, an earlier part of the same content is moved there. Useless parts are removed. */
-export function claimPart(folder: string, name: string, resumes: boolean): { path: string; exists: boolean } {
+export async function claimPart(
+  folder: string,
+  name: string,
+  resumes: boolean,
+): Promise<{ path: string; exists: boolean }> {
   const path = join(folder, `.${name}.etcd-deploy.${process.pid}`)
   const parts = abandonedParts(folder)
   const resumed = resumes ? parts.find((part) => part.name === name) : undefined
   for (const part of parts)
     if (part !== resumed && (part.name === name || Date.now() - part.modifiedMs > keptMs))
-      rmSync(part.path, { force: true })
+      await rm(part.path, { force: true })
   if (resumed !== undefined) renameSync(resumed.path, path)
   return { path, exists: resumed !== undefined }
 }

@@ -12,8 +12,8 @@ export interface Pace {
   packed?: number | undefined
   /** The length of a piece whose speed is not known yet. */
   trialBytes: number
-  /** The number of plain pieces since the last packed one. */
-  sincePacked: number
+  /** The number of pieces since both speeds are known. */
+  pieces: number
 }
 
 /** The download of a smaller file starts again after an interruption, and leaves nothing behind. */
@@ -24,7 +24,7 @@ const onePieceBytes = 16 * 2 ** 20
 /** The longest pause within a piece, so that a dead network does not block the run for hours. */
 export const stallMs = 60_000
 
-export const firstPace: Pace = { trialBytes: 2 * 2 ** 20, sincePacked: 0 }
+export const firstPace: Pace = { trialBytes: 2 * 2 ** 20, pieces: 0 }
 
 /**
  * Transfers a file from `offset` on. Whether compression pays depends on the link, the processors and the data, so both ways are measured.
@@ -57,22 +57,29 @@ const pieceMs = 20_000
 const reliableMs = 700
 /** The receiver cannot slow the sender down, so all of a packed piece may wait in memory. */
 const mostPackedBytes = 64 * 2 ** 20
-/** A later part of the file may compress better. */
-const retryAfterPieces = 6
+/** The load of a machine may have spoilt a measurement, and a later part of the file may compress better. So the slower way is tried again. */
+const retriedAt = new Set([1, 6, 24, 96, 384])
+const retryMs = 1500
 
-export function nextPiece({ plain, packed, trialBytes }: Pace, leftBytes: number): Omit<Piece, 'offset'> {
-  const isSlow = plain !== undefined && plain < fastBytesPerMs
-  const isPacked = isSlow && (packed === undefined ? leftBytes / plain > worthTrialMs : packed > 1.1 * plain)
-  const speed = isPacked ? packed : plain
-  const length = speed === undefined ? trialBytes : Math.ceil(speed * pieceMs)
-  return { length: isPacked ? Math.min(length, mostPackedBytes) : length, isPacked }
+export function nextPiece({ plain, packed, trialBytes, pieces }: Pace, leftBytes: number): Omit<Piece, 'offset'> {
+  if (plain === undefined) return { length: trialBytes, isPacked: false }
+  const piece = (isPacked: boolean, ms: number): Omit<Piece, 'offset'> => {
+    if (!isPacked) return { length: Math.ceil(plain * ms), isPacked }
+    return { length: Math.min(packed === undefined ? trialBytes : Math.ceil(packed * ms), mostPackedBytes), isPacked }
+  }
+  if (plain >= fastBytesPerMs) return piece(false, pieceMs)
+  const isWorthTrial = leftBytes / Math.max(plain, packed ?? 0) > worthTrialMs
+  if (packed === undefined) return piece(isWorthTrial, pieceMs)
+  const packedWins = packed > 1.1 * plain
+  if (isWorthTrial && retriedAt.has(pieces)) return piece(!packedWins, retryMs)
+  return piece(packedWins, pieces === 0 ? retryMs : pieceMs)
 }
 
-export function paceAfter(pace: Pace, { length, isPacked }: Omit<Piece, 'offset'>, durationMs: number): Pace {
+export function paceAfter(before: Pace, { length, isPacked }: Omit<Piece, 'offset'>, durationMs: number): Pace {
+  const pace = before.packed === undefined ? before : { ...before, pieces: before.pieces + 1 }
   const speed = length / Math.max(1, durationMs)
-  if (durationMs < reliableMs && speed < fastBytesPerMs)
-    return length < pace.trialBytes ? pace : { ...pace, trialBytes: Math.min(4 * length, mostPackedBytes) }
-  if (isPacked) return { ...pace, packed: speed, sincePacked: 0 }
-  const sincePacked = pace.sincePacked + 1
-  return { ...pace, plain: speed, packed: sincePacked < retryAfterPieces ? pace.packed : undefined, sincePacked }
+  const way = isPacked ? 'packed' : 'plain'
+  // A short piece only shows that the speed is at least this high.
+  if (durationMs >= reliableMs || speed >= (pace[way] ?? fastBytesPerMs)) return { ...pace, [way]: speed }
+  return length < pace.trialBytes ? pace : { ...pace, trialBytes: Math.min(4 * length, mostPackedBytes) }
 }

@@ -81,7 +81,7 @@ export async function receiveSnapshot(
 }
 
 async function openPart(file: string, resumesAs: string | undefined) {
-  const { path, exists } = claimPart(dirname(file), resumesAs ?? basename(file), resumesAs !== undefined)
+  const { path, exists } = await claimPart(dirname(file), resumesAs ?? basename(file), resumesAs !== undefined)
   const handle = await open(path, exists ? 'r+' : 'wx+', 0o600)
   return { path, handle, resumedBytes: (await handle.stat()).size }
 }

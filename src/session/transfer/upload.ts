@@ -1,17 +1,17 @@
-import { createReadStream } from 'node:fs'
-import { pipeline, Readable } from 'node:stream'
-import { createGzip } from 'node:zlib'
-
 import { DeployError } from '../../base/errors.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { timeForSize } from '../../base/time-for-size.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
-import { task } from '../../engine/task.ts'
+import { task, type OnProgress } from '../../engine/task.ts'
+import { knownFacts } from '../../etcd/snapshot/known-facts.ts'
+import { runJob } from '../../etcd/snapshot/run-job.ts'
+import { withSnapshotFile, type OpenFile } from '../../etcd/snapshot/snapshot-file.ts'
 import type { Fence, Host, RunOptions, Script } from '../../host/host.ts'
 import { bytesText } from '../../ui/units.ts'
 import type { Transfer } from './download.ts'
-import { inPieces, stallMs, type Piece } from './pieces.ts'
+import { framesOf, hasSum, readRange } from './frames.ts'
+import { inPieces, stallMs } from './pieces.ts'
 
 export interface LocalSnapshot {
   file: string
@@ -23,7 +23,7 @@ export interface LocalSnapshot {
  * Copies a snapshot into a directory of a host that only root can write to, unless the host has it. Returns its path there. An
  * interrupted upload resumes. The caller removes the directory.
  */
-export function uploadSnapshot(
+export async function uploadSnapshot(
   { emit, signal, fence }: Transfer & { fence?: Fence | undefined },
   host: Host,
   { file, sizeBytes, sha256 }: LocalSnapshot,
@@ -36,49 +36,42 @@ export function uploadSnapshot(
     if (result.code !== 0) throw new DeployError(scriptFailure(host.name, what, result))
     return result.stdout.trim()
   }
-  return task(emit, { id: `upload-${host.name}`, what, host: host.name }, async (onProgress) => {
-    const found = await run({ text: beginUpload, args: [path, String(sizeBytes)] })
-    if (found === 'complete') return path
-    // The last piece verifies the file, so at least one byte must be left.
-    const offset = Math.min(Number(found) || 0, sizeBytes - 1)
+  const send = async ({ descriptor }: OpenFile, onProgress: OnProgress): Promise<void> => {
+    const longMs = stallMs + timeForSize(sizeBytes)
+    const found = await run({ text: beginUpload, args: [path, String(sizeBytes)] }, { timeoutMs: longMs })
+    if (found === 'complete') return
+    // The pieces are compared with the file, and the file with the checksum by which it was chosen.
+    const known = knownFacts(descriptor)
+    if ((known.sum ??= await runJob('sum', { descriptor, sizeBytes }, { signal })).sha256 !== sha256)
+      throw changed(file)
+    const [name, arrived, itsSum] = found.split(' ')
+    const program = name === 'b2sum' ? name : 'sha256sum'
+    const algorithm = program === 'b2sum' ? 'blake2b512' : 'sha256'
+    const length = Math.min(Number(arrived) || 0, sizeBytes)
+    const isIntact = length > 0 && (await hasSum(readRange(file, { offset: 0, length }, algorithm), itsSum, signal))
+    // The last piece gives the file its name, so at least one byte must be left.
+    const offset = isIntact ? Math.min(length, sizeBytes - 1) : 0
     if (offset > 0) emit({ type: 'note', message: `resuming the upload after ${bytesText(offset)}` })
     await inPieces({ offset, sizeBytes }, async (piece) => {
+      const args = [path, ...[piece.offset, piece.length, sizeBytes].map(String), piece.isPacked ? 'yes' : '', program]
+      const source = readRange(file, piece, algorithm, (done) => onProgress(done, sizeBytes))
       const isLast = piece.offset + piece.length === sizeBytes
-      const args = [path, String(piece.offset), String(piece.length), piece.isPacked ? 'yes' : '', isLast ? sha256 : '']
-      const input = framesOf(
-        piece,
-        chunksOf(file, piece, (done) => onProgress(done, sizeBytes)),
-      )
-      await run({ text: takePiece, args }, { input, timeoutMs: stallMs + (isLast ? timeForSize(sizeBytes) : 0) })
+      const digest = (): string => {
+        if (knownFacts(descriptor) !== known) throw changed(file)
+        return source.digest()
+      }
+      const input = framesOf(piece, { ...source, digest })
+      await run({ text: takePiece, args }, { input, timeoutMs: isLast ? longMs : stallMs })
     })
-    return path
-  })
+  }
+  await task(emit, { id: `upload-${host.name}`, what, host: host.name }, (onProgress) =>
+    withSnapshotFile(file, (open) => send(open, onProgress)),
+  )
+  return path
 }
 
-const chunkBytes = 512 * 1024
-
-async function* chunksOf(file: string, { offset, length }: Piece, onRead: (done: number) => void) {
-  let at = offset
-  for await (const chunk of createReadStream(file, { start: at, end: at + length - 1, highWaterMark: chunkBytes })) {
-    yield chunk as Buffer
-    onRead((at += (chunk as Buffer).length))
-  }
-  if (at < offset + length)
-    throw new DeployError({ message: `${file} changed while it was read`, next: 'run the same command again' })
-}
-
-/** As take-piece.sh reads them. */
-async function* framesOf({ length, isPacked }: Piece, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  if (isPacked) {
-    const gzip = createGzip({ level: 1, chunkSize: chunkBytes })
-    // An error of the source ends the loop below.
-    pipeline(Readable.from(chunks, { objectMode: false }), gzip, () => {})
-    for await (const frame of gzip) yield Buffer.concat([Buffer.from(`${(frame as Buffer).length}\n`), frame as Buffer])
-  } else {
-    yield Buffer.from(`${length}\n`)
-    yield* chunks
-  }
-  yield Buffer.from('0\n')
+function changed(file: string): DeployError {
+  return new DeployError({ message: `${file} has changed since it was verified`, next: 'run the same command again' })
 }
 
 const beginUpload = shellFile(import.meta.url, './begin-upload.sh')

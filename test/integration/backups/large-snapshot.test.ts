@@ -29,7 +29,8 @@ async function onAll(script: string): Promise<string> {
 }
 
 const parts = (): string[] => readdirSync(site.folder).filter((name) => name.includes('.etcd-deploy.'))
-const onHosts = (): Promise<string> => onAll('ls /var/lib/etcd-deploy/etcd/snapshot.*/ 2>/dev/null || :')
+const onHosts = (): Promise<string> =>
+  onAll('ls /var/lib/etcd-deploy/etcd/snapshot.*/ /etc/tmpfiles.d/etcd-* 2>/dev/null || :')
 
 async function sentBytes(): Promise<number> {
   const lines = (await onAll('cat /sys/class/net/eth0/statistics/tx_bytes')).trim().split('\n')

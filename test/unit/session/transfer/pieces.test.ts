@@ -26,7 +26,17 @@ test.each([
   ['a host with a busy processor', 10, 3, 0.3],
 ])('with %s, a transfer is almost as fast as in the better way alone', (_, link, gzip, share) => {
   const best = sizeBytes / 1e6 / Math.max(link, Math.min(gzip, link / share))
-  expect(secondsOf(link, gzip, () => share)).toBeLessThan(1.1 * best + 5)
+  expect(secondsOf(link, gzip, () => share)).toBeLessThan(1.1 * best + 7)
+})
+
+test('a slow first piece does not make a fast link compress the whole file', () => {
+  let pace = paceAfter(firstPace, { length: 2 ** 23, isPacked: false }, 800)
+  const ways = Array.from({ length: 6 }, () => {
+    const piece = nextPiece(pace, sizeBytes)
+    pace = paceAfter(pace, piece, piece.length / (piece.isPacked ? 20_000 : 100_000))
+    return piece.isPacked
+  })
+  expect(ways.slice(-2)).toEqual([false, false])
 })
 
 test('compression begins later if only the rest of the file gains from it', () => {

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { RunEvent } from '../../../../src/engine/events.ts'
@@ -125,7 +125,12 @@ describe('an upload', () => {
     const { upload, target } = await scene()
     await expect(upload(2)).rejects.toThrow('connection was lost')
     writeFileSync(join(target, readdirSync(target)[0] ?? ''), Buffer.alloc(pieceBytes))
-    await expect(upload()).rejects.toMatchObject({ answered: expect.stringContaining('arrived with checksum') })
-    expect(existsSync(await upload())).toBe(true)
+    expect(readFileSync(await upload()).equals(whole)).toBe(true)
+  })
+
+  test('refuses a file that has changed since it was verified', async () => {
+    const { upload, source } = await scene()
+    writeFileSync(source, Buffer.alloc(whole.length))
+    await expect(upload()).rejects.toThrow('has changed since it was verified')
   })
 })
