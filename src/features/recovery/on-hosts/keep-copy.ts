@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 
 import { DeployError } from '../../../base/errors.ts'
 import { hostOf } from '../../../engine/observe.ts'
@@ -25,6 +25,8 @@ export async function keepCopy(session: Session, { of, to }: Copy): Promise<bool
     emit({ type: 'warning', code: 'copy-not-fetched', host, message: `${to} was not saved: ${cause}`, next })
     return false
   }
+  // A backup never changes, but an earlier run may have copied an older state of a member's database.
+  if (inode === undefined && existsSync(to)) return true
   if (connections.get(host)?.kind !== 'connected') return fail('its host is gone')
   try {
     const found = await findFile(session, of)

@@ -41,7 +41,10 @@ export async function uploadOnce(
 export function uploadTo(whole: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
   const directory = uploadDirectory(whole.cluster, host)
   return withLocks(whole, async (session) => {
-    await change(session, host, `make ${directory}`, { text: makeDirectory, args: [directory] })
+    await change(session, host, `make ${directory}`, {
+      text: makeDirectory,
+      args: [directory, String(snapshot.sizeBytes)],
+    })
     const path = await uploadSnapshot(session, hostOf(session.connections, host), snapshot, directory)
     return { host, path, sizeBytes: snapshot.sizeBytes }
   })

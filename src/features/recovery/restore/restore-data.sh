@@ -35,9 +35,11 @@ chown -R "$owner" "$folder"
 if [ -n "$wal" ]; then
   cp -a -- "$folder/wal" "$new_wal"
   rm -rf -- "$folder/wal"
-  sync
+  sync -- "$new_wal"/* "$new_wal"
   mv -T -- "$new_wal" "$wal/member"
+  sync -- "$wal"
 fi
-sync
+# Without arguments, sync would also wait for everything that other programs have written.
+sync -- "$folder"/*/* "$folder"/* "$folder"
 mv -T -- "$folder" "$data/member"
-sync
+sync -- "$data"
