@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -228,4 +229,24 @@ it('reports the purpose and the result of the command', async () => {
   const reports: CommandReport[] = []
   await runCommand({ ...shell, onCommand: (report) => reports.push(report) }, ['false'])
   expect(reports).toMatchObject([{ host: 'here', what: 'test', code: 1 }])
+})
+
+it('leaves no timer that would delay the end of the program', async () => {
+  const local = localShell()
+  // As with sshd, the exit is known before the streams end.
+  const early: Shell = {
+    ...local,
+    async launch(...given) {
+      const process = await local.launch(...given)
+      const ended = once(process.stdout, 'data').then((): Ending => ({ kind: 'exit', code: 0 }))
+      return { ...process, ended }
+    },
+  }
+  const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
+  // The test runner has short timers of its own.
+  await sleep(300)
+  const before = timers()
+  await runCommand(early, ['echo', 'hello'])
+  await sleep(300)
+  expect(timers()).toBeLessThanOrEqual(before)
 })
