@@ -87,14 +87,15 @@ point_to() {
   etcdctl=$as_root login_seconds=4
 }
 etcdctl_soon() { timeout -k 1 $((5 + login_seconds)) "$etcdctl" --dial-timeout=1s --command-timeout=2s "$@"; }
+with_login() (export LOGIN="$1"; shift; "$@") # never or report (see log-in.sh), then a command
 wants_user() { case $1 in *'user name is empty'* | *'etcdserver: permission denied'* | *'auth: permission denied'*) ;; *) false ;; esac; }
 # etcd checks the user only after the quorum has confirmed the read, so a member shows its health also without a login. But if the host
 # has no password, a member that asks for one has locked us out.
 can_read() {
-  reply=$(export LOGIN=never; etcdctl_soon get etcd-deploy/any --keys-only "$@" 2>&1) || { [ "$etcdctl" = "$as_root" ] && wants_user "$reply"; }
+  reply=$(with_login never etcdctl_soon get etcd-deploy/any --keys-only "$@" 2>&1) || { [ "$etcdctl" = "$as_root" ] && wants_user "$reply"; }
 }
 # Only for scripts that change nothing: the controller repeats them once it has lent a password.
-report_login() { # the output of a call with LOGIN=report
+report_login() { # the output of a call `with_login report`
   reply=${1##*"
 "}
   case $reply in

@@ -2,7 +2,8 @@
 # and admits only a certificate that was made for this purpose. If this script is killed, the member is merely stopped.
 # Arguments: the directory for that certificate, etcd, its user and group, the file with the password; then those of member-functions.sh.
 
-folder=$1 etcd=$2 user=$3 group=$4 password=$5; shift 5
+folder=$1 etcd=$2 user=$3 group=$4 password=$5 nl='
+'; shift 5
 . ./scripts/member-functions.sh
 . ../desired/free-port.sh
 
@@ -21,7 +22,7 @@ state 'stopping the member'
 systemctl stop "$unit"
 (
   for name in $(env | sed -n 's/^\(ETCD_[A-Z0-9_]*\)=.*/\1/p'); do unset "$name"; done
-  set -f; IFS=$ed_nl
+  set -f; IFS=$nl
   # shellcheck disable=SC2086,SC2163 # One variable a line
   export $settings
   exec runuser -u "$user" -g "$group" -- "$etcd" --listen-client-urls="$url" --client-cert-auth \
@@ -33,7 +34,7 @@ read_seconds; until=$((seconds + deadline)) failure=''
 until answer=$(sed -n '1{p;p;}' "$password" | by_certificate user passwd root); do
   read_seconds
   [ -e "/proc/$runner/exe" ] || { failure="etcd has ended: $(tail -n 1 "$folder/log")"; break; }
-  [ "$seconds" -lt "$until" ] || { failure=${answer##*"$ed_nl"}; break; }
+  [ "$seconds" -lt "$until" ] || { failure=${answer##*"$nl"}; break; }
   sleep 0.5
 done
 kill "$runner" 2>/dev/null || :
@@ -45,6 +46,6 @@ begin_job start
 await_member "$deadline" '' || { report; exit 1; }
 if [ -z "$failure" ]; then
   answer=$(sed -n 1p "$password" | "$LOGIN_ETCDCTL" --user=root --dial-timeout=20s --command-timeout=20s get etcd-deploy/any 2>&1) ||
-    failure=${answer##*"$ed_nl"}
+    failure=${answer##*"$nl"}
 fi
 [ -z "$failure" ] || { printf '%s\n' "$failure" | cut -c1-500 >&2; exit 1; }

@@ -5,15 +5,18 @@
 
 etcdctl=${LOGIN_ETCDCTL:-$etcdctl}
 [ "${LOGIN:-}" != never ] && [ "${ETCDCTL_API:-3}" = 3 ] && [ -z "${ETCDCTL_USER:-}" ] || exec "$etcdctl" "$@"
-command='' input=''
+command='' input='' before=''
 for word do
   case $command:$word in
   *:--) break ;;
   *:--user | *:--user=*) exec "$etcdctl" "$@" ;;
   :get | :put | :del | :txn | :watch | :lease | :lock | :elect | :make-mirror | :user | :role | :member) command=$word ;;
   user:add | user:passwd) command=password ;;
+  password:--no-password | password:--new-user-password*) command=user ;;
+  password:[!-]*:*) [ "$before" != add ] || command=user ;;
   watch:-i | watch:--interactive) command=typed ;;
   esac
+  before=$word
 done
 case $command in
 typed) exec "$etcdctl" --user=root "$@" ;;

@@ -33,12 +33,11 @@ ask() {
 # If a read through quorum fails, a read without quorum shows whether the member rejects all reads: such an answer arrives at once, while a
 # missing answer or a failed connection takes the whole 2 s of etcdctl_soon.
 ask_read() {
-  code=0; output=$(export LOGIN=report; etcdctl_soon "$@" 2>&1) || code=$?
+  code=0; output=$(with_login report etcdctl_soon "$@" 2>&1) || code=$?
   printf '%s\nexit %s\n' "$output" "$code" | sed 's/^/health /'
   report_login "$output"
   [ "$code" != 0 ] || return 0
-  export LOGIN=never
-  began=$(date +%s%N); ask serializable "$@" --consistency=s
+  began=$(date +%s%N); with_login never ask serializable "$@" --consistency=s
   echo "serializable took $((($(date +%s%N) - began) / 1000000))"
 }
 # "endpoint health" would fail on a full quota since 3.5, and then the restart that raises the quota would be refused.
@@ -50,7 +49,7 @@ ask_status() {
   case $output in *'"raftAppliedIndex"'*) ;; *'"version"'*) ask alarms alarm list ;; esac
   # Newer releases tell their status only after a login, which needs a leader. A watch is refused for that reason before any login.
   [ "$code" != 0 ] && wants_user "$output" || return 0
-  LOGIN=never timeout -k 1 2 "$etcdctl" watch etcd-deploy/any 2>&1 | sed 's/^/watch /'
+  with_login never timeout -k 1 2 "$etcdctl" watch etcd-deploy/any 2>&1 | sed 's/^/watch /'
 }
 ask members member list -w json &
 ask_status &

@@ -14,33 +14,38 @@ const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const tls = { clients: { app: { cn: 'app' } } }
 
 // 3.4.23 has only TLS 1.2, in which a rejected client does not see the member's certificate.
-describe.each(cases(['3.4.23'], ['3.5.30', '3.6.16', '3.7.3']))('a running cluster of %s', { timeout: 400_000 }, (version) => {
-  let site: Site
+describe.each(cases(['3.4.23'], ['3.5.30', '3.6.16', '3.7.3']))(
+  'a running cluster of %s',
+  { timeout: 400_000 },
+  (version) => {
+    let site: Site
 
-  afterAll(() => site.remove())
+    afterAll(() => site.remove())
 
-  test('admits clients at the peer port until tls isolate-peers, which needs no downtime', async () => {
-    site = await newCluster(hosts, { version, tls })
-    const app = await tlsOf(site, 'app')
-    expect(await admittingAtPeerPort(hosts, app)).toEqual(hosts)
-    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 2 })
-    const run = await site.run('tls isolate-peers')
-    const report = await recorder.stop()
-    expect(run.code, eventText(run)).toBe(0)
-    expectUnharmed(report)
-    expect(stoppedMembers(run).toSorted()).toEqual(hosts)
-    expect(notesOf(run)).toContain('the peer port of node1, node2, node3 rejects')
-    expect(eventText(run)).not.toContain('could not check')
-    for (const client of [app, await tlsOf(site, 'admin')]) expect(await admittingAtPeerPort(hosts, client)).toEqual([])
-  })
+    test('admits clients at the peer port until tls isolate-peers, which needs no downtime', async () => {
+      site = await newCluster(hosts, { version, tls })
+      const app = await tlsOf(site, 'app')
+      expect(await admittingAtPeerPort(hosts, app)).toEqual(hosts)
+      const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 2 })
+      const run = await site.run('tls isolate-peers')
+      const report = await recorder.stop()
+      expect(run.code, eventText(run)).toBe(0)
+      expectUnharmed(report)
+      expect(stoppedMembers(run).toSorted()).toEqual(hosts)
+      expect(notesOf(run)).toContain('the peer port of node1, node2, node3 rejects')
+      expect(eventText(run)).not.toContain('could not check')
+      for (const client of [app, await tlsOf(site, 'admin')])
+        expect(await admittingAtPeerPort(hosts, client)).toEqual([])
+    })
 
-  test('stays so, also with new certificates', async () => {
-    for (const command of ['tls isolate-peers', 'up']) expect(summaryOf(await site.run(command)).changed).toEqual([])
-    await expectDone(site.run('rotate-certs'))
-    await expectDone(site.run('status'))
-    expect(await admittingAtPeerPort(hosts, await tlsOf(site, 'app'))).toEqual([])
-  })
-})
+    test('stays so, also with new certificates', async () => {
+      for (const command of ['tls isolate-peers', 'up']) expect(summaryOf(await site.run(command)).changed).toEqual([])
+      await expectDone(site.run('rotate-certs'))
+      await expectDone(site.run('status'))
+      expect(await admittingAtPeerPort(hosts, await tlsOf(site, 'app'))).toEqual([])
+    })
+  },
+)
 
 test('a new cluster with auth admits only members from the start', async () => {
   const site = await newCluster(['node1'], { tls, auth: { roles: { app: {} }, users: { app: { roles: ['app'] } } } })

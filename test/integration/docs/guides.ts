@@ -62,6 +62,7 @@ export function guides(site: Site, reader: Reader): Record<string, Followed> {
             return reader.type('etcd-deploy up --yes')
           },
         },
+        'etcd-deploy adopt 10.0.0.1 --root-password env:ETCD_ROOT_PASSWORD': { untried: 'pigsty.test.ts runs it' },
         'etcd-deploy exec --sudo -- apt-mark unhold etcd-server': { untried: 'this cluster is not from a package' },
         'scp apiserver-etcd-client/apiserver-etcd-client.* root@10.0.0.1:/etc/kubernetes/pki/': {
           before: async () => {

@@ -70,6 +70,10 @@ test.each([
   expect(run(args, [right]).calls.includes('--user')).toBe(logsIn)
 })
 
+test.each(['user add app:secret', 'user add app --no-password'])('%s leaves stdin to its caller', (args) => {
+  expect(run(args, [right], 'next line\n')).toMatchObject({ status: 0, stdout: 'done\n' })
+})
+
 test('never gives another user the password of root', () => {
   expect(run('user passwd app', [right]).status).not.toBe(0)
 })

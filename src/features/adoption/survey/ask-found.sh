@@ -10,7 +10,7 @@ point_to_member
 echo "members $(etcdctl_soon member list -w json 2>/dev/null)"
 echo "status $(etcdctl_soon endpoint status -w json 2>/dev/null)"
 # If an unknown user can read, authentication is off.
-if answer=$(export LOGIN=report; etcdctl_soon get etcd-deploy/any --keys-only 2>&1); then
+if answer=$(with_login report etcdctl_soon get etcd-deploy/any --keys-only 2>&1); then
   etcdctl_soon --user=etcd-deploy-nobody:nothing get etcd-deploy/any --keys-only >/dev/null 2>&1 || echo 'auth on'
 else
   case $answer in *'permission denied'* | *'user name is empty'* | *'invalid auth'*) echo 'auth on' ;; esac

@@ -8,9 +8,7 @@ import { DeployError, specificCode } from '../../../base/errors.ts'
 import { keysHashOf } from '../../../etcd/snapshot/snapshot-status.ts'
 import { minorSeries } from '../../../etcd/releases/versions.ts'
 import type { FilePut } from '../../../host/host.ts'
-import { backdated } from '../../../pki/backdated.ts'
-import { makeCa } from '../../../pki/ca.ts'
-import { makeLeaf } from '../../../pki/leaf.ts'
+import { makeThrowawayRoot } from '../../../pki/throwaway-root.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { missingPrograms } from '../../../session/missing-programs.ts'
 import type { Session } from '../../../session/session.ts'
@@ -127,17 +125,10 @@ function secret(name: string, text: string): FilePut {
   return { path: `${folder}/${name}`, mode: 0o600, owner: 'root', group: 'root', content }
 }
 
-/** With them, only this test can read the data, also if the cluster has no TLS. `root` is the user that etcd's authentication always has. */
+/** With them, only this test can read the data, also if the cluster has no TLS. */
 async function certificates(): Promise<FilePut[]> {
-  const common = { key: 'ecdsa-p256', subject: {}, notBefore: backdated(Date.now()) } as const
-  const ca = await makeCa({ ...common, cluster: 'test', generation: 1, years: 1 })
-  const names = { dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] }
-  const leaf = await makeLeaf(ca, { ...common, ...names, kind: 'server', cn: 'root', days: 30 })
-  return [
-    secret('ca.crt', ca.certificate.pem),
-    secret('test.crt', leaf.certificate.pem),
-    secret('test.key', leaf.key.reveal()),
-  ]
+  const root = await makeThrowawayRoot()
+  return [secret('ca.crt', root.ca), secret('test.crt', root.certificate), secret('test.key', root.key.reveal())]
 }
 
 const [certificate, key] = [`${folder}/test.crt`, `${folder}/test.key`]

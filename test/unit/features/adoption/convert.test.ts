@@ -6,17 +6,22 @@ import { observeMembers } from '../../../../src/session/found/observe-members.ts
 import { withSession, type Session } from '../../../../src/session/session.ts'
 import { etcd, host } from '../../observe/samples.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
+import { importCertificates, withKey } from '../../../../src/features/adoption/conversion/import-certificates.ts'
+import type { ObservedEtcd } from '../../../../src/observe/state.ts'
+import { lend } from '../../../../src/session/login/lend.ts'
 
+vi.mock('../../../../src/features/adoption/conversion/import-certificates.ts')
+vi.mock('../../../../src/session/login/lend.ts')
+vi.mock('../../../../src/session/same-data.ts', () => ({ checkSameData: () => [] }))
 vi.mock('../../../../src/session/session.ts')
 vi.mock('../../../../src/session/found/find-etcd.ts')
 vi.mock('../../../../src/session/found/observe-members.ts')
 
-const files = await tlsFiles(await newCa('found'), ['10.0.0.1', '127.0.0.1'])
+const ca = await newCa('found')
+const files = await tlsFiles(ca, ['10.0.0.1', '127.0.0.1'])
 
-test.each([
-  ['an obstacle refuses before', { 'force-new-cluster': 'true' }, 'it starts with --force-new-cluster'],
-  ['no obstacle prevents', {}, 'Issue a certificate for its user root'],
-])('with authentication on, %s the question about the certificate of root', async (_, flags, end) => {
+/** Converts a member that rejects etcd-deploy until it has the certificate of root, and then reports these errors. */
+async function convertWithAuth(flags: object, confirm: (question: string) => Promise<boolean>, errors: string[] = []) {
   const login = { 'trusted-ca-file': '/ssl/ca.crt', 'client-cert-auth': 'true' }
   const member = await started(1, { ...usualFlags(1, 'https'), ...login, ...flags }, files)
   const running = member.etcd ?? expect.fail()
@@ -24,13 +29,35 @@ test.each([
   const written = compared(member).cluster
   const cluster = { ...written, nodes: written.nodes.map((node) => ({ ...node, found })) }
   const rejecting = { login: { kind: 'missing' }, members: undefined, status: undefined } as const
-  const on = host(cluster, 's1', { found, etcd: { ...etcd(cluster, 's1'), ...rejecting } })
-  const ask = { confirm: (question: string) => Promise.reject(new Error(question)) }
-  const session = { cluster, ask, changed: new Set() } as unknown as Session
-  vi.mocked(withSession).mockImplementation((_about, _options, work) =>
-    work(session, () => Promise.resolve(), Promise.resolve()),
-  )
-  vi.mocked(observeMembers).mockResolvedValue({ cluster, observed: { hosts: new Map([['s1', on]]) } })
+  const reading = (answers: ObservedEtcd) => {
+    const on = host(cluster, 's1', { found, etcd: answers })
+    return { cluster, observed: { hosts: new Map([['s1', on]]) } }
+  }
+  const nothing = () => Promise.resolve(undefined)
+  const state = { openPkiToSign: nothing, record: { read: nothing } }
+  const connections = new Map([['s1', { kind: 'connected', host: {} }]])
+  const session = { cluster, ask: { confirm }, state, connections, changed: new Set() } as unknown as Session
+  vi.mocked(withSession).mockImplementation((_about, _options, work) => work(session, nothing, Promise.resolve()))
+  vi.mocked(observeMembers)
+    .mockReset()
+    .mockResolvedValueOnce(reading(etcd(cluster, 's1', rejecting)))
+    .mockResolvedValue(reading(etcd(cluster, 's1', {}, { errors })))
   vi.mocked(findEtcd).mockResolvedValue([running])
-  await expect(convert({})).rejects.toThrow(end)
+  vi.mocked(withKey).mockResolvedValue(ca)
+  return convert({})
+}
+
+test.each([
+  ['an obstacle refuses before', { 'force-new-cluster': 'true' }, 'it starts with --force-new-cluster'],
+  ['no obstacle prevents', {}, 'Issue a certificate for its user root'],
+])('with authentication on, %s the question about the certificate of root', async (_, flags, end) => {
+  await expect(convertWithAuth(flags, (question) => Promise.reject(new Error(question)))).rejects.toThrow(end)
+})
+
+test('a check that needs the login refuses while the certificate of root is only lent', async () => {
+  const converting = convertWithAuth({}, () => Promise.resolve(true), ['memberID:161 alarm:CORRUPT'])
+  const alarm = expect.objectContaining({ message: 'etcd has an active alarm: CORRUPT' })
+  await expect(converting).rejects.toMatchObject({ problems: expect.arrayContaining([alarm]) })
+  expect(lend).toHaveBeenCalledOnce()
+  expect(importCertificates).not.toHaveBeenCalled()
 })

@@ -1,0 +1,55 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { otherAddress, setAddresses } from '../../lab/addresses.ts'
+import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { hideHosts } from '../support/lost-hosts.ts'
+import { newSite, tarballOf, type Site } from '../support/site.ts'
+import { isReleaseRun } from '../support/tier.ts'
+import { auth, expectNoLoans, firstPassword, runWith } from './passwords.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const yes = ['--yes', '--no-snapshot']
+
+describe('a cluster whose hosts alone know the password of root', { timeout: 600_000 }, () => {
+  let site: Site
+  const run = (...command: string[]) => runWith(site, undefined, command)
+
+  beforeAll(async () => {
+    await labReset(hosts)
+    site = await newSite({ nodes: hosts, tls: { mode: 'off' }, auth })
+    await runWith(site, firstPassword, ['up'])
+    await hostOutput('node1', 'etcdctl put kept yes')
+    expect((await onHost('node1', 'LOGIN=never etcdctl get kept')).stderr).toContain('user name is empty')
+  })
+  afterAll(() => site.remove())
+
+  test('gives it to the reinstalled host of a member', async () => {
+    await labReset(['node3'])
+    await run('member replace', 'node3', ...yes)
+    expect(await hostOutput('node3', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+    await run('status', '--deep')
+    await expectNoLoans(hosts)
+  })
+
+  test.runIf(isReleaseRun)('gets another release and another address', async () => {
+    site.edit({ binaries: { file: await tarballOf('3.7.3') } })
+    await run('upgrade', '3.7.3', '--yes')
+    await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
+    await run('change-ip', 'node2', otherAddress('node2'), ...yes)
+  })
+
+  test('is recovered from one survivor, although no login works without quorum', async () => {
+    const lost: NodeName[] = ['node2', 'node3']
+    await hideHosts(lost)
+    await Promise.all(lost.map((host) => hostOutput(host, 'pkill -KILL -x etcd; systemctl stop etcd')))
+    await run('recover', '--gone', lost.join(','), '--yes')
+    expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+    await run('status')
+  })
+
+  test('loses the password once its certificate is the login', async () => {
+    await run('tls enable', '--no-pause', '--allow-downtime', ...yes)
+    expect(await hostOutput('node1', 'ls /etc; etcdctl get kept --print-value-only')).toMatch(
+      /^(?![^]*etcd-login)[^]*yes\n$/,
+    )
+  })
+})
