@@ -59,8 +59,8 @@ export interface EventSessionOptions {
   printsHostOutput?: true
   /** The command may leave out nodes, and warns of the number of members itself. */
   countsMembers?: true
-  /** Hosts that the user has declared dead. The work begins without them, and must await `connected` before it decides anything. */
-  dead?: readonly NodeName[]
+  /** Returns the hosts that the user has declared dead. The work begins without them, and must await `connected` before it decides anything. */
+  dead?: (local: LocalCluster) => Promise<readonly NodeName[]>
   /**
    * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It may include nodes
    * that are no longer in the inventory.
@@ -126,7 +126,7 @@ export async function withSession(
     // Read-only commands do not repeat them.
     if (command === 'plan' || asksForChanges(command))
       for (const message of warnings.filter((each) => !later.includes(each))) emit({ type: 'warning', message })
-    const connecting = { command, options, emit, ask, reveal, signal, dead }
+    const connecting = { command, options, emit, ask, reveal, signal, dead: await dead?.({ cluster, state }) }
     const living = await connectToLiving(cluster, await reachAlso?.({ cluster, state }), connecting)
     connections = living.connections
     const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`

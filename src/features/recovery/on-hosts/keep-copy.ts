@@ -41,7 +41,9 @@ export async function keepCopy(session: Session, { of, to }: Copy): Promise<bool
     await downloadFile(session, hostOf(connections, host), remote, to)
     return true
   } catch (error) {
-    if (signal.aborted || !(error instanceof DeployError)) throw error
+    // The advice after an interruption is to repeat the command, which would restore again.
+    if (signal.aborted) return fail('the download was interrupted')
+    if (!(error instanceof DeployError)) throw error
     return fail(error.answered === undefined ? error.message : `${error.message} (${error.answered})`)
   }
 }

@@ -97,7 +97,11 @@ export async function finishOnController(
   { copy }: Restoration,
 ): Promise<{ saved: string | undefined; ofGone: Problem[] }> {
   if (copy === undefined) return { saved: undefined, ofGone: await forgetStopped(session, missing) }
-  const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), forgetStopped(session)])
+  const looking = forgetStopped(session).catch((error: unknown) => {
+    if (!session.signal.aborted) throw error
+    return []
+  })
+  const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), looking])
   return { saved: isSaved ? copy.to : undefined, ofGone }
 }
 
