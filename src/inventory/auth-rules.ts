@@ -26,8 +26,21 @@ export function authWarnings(inventory: Partly<Inventory>): string[] {
       ([name]) =>
         `${pathText(['auth', 'users', name])} cannot log in: it has no password, and ${whyNoCertificateLogin(inventory)}`,
     ),
+    ...memberLoginWarnings(inventory),
     ...overlapWarnings(auth),
   ]
+}
+
+/** A request to the JSON gateway without a token and without the header Accept has the login of the server certificate. */
+function memberLoginWarnings(inventory: Partly<Inventory>): string[] {
+  const { auth, tls, nodes = {}, cluster = '' } = inventory
+  if (!logsInByCertificate(inventory)) return []
+  return (tls?.certificates === 'shared' ? [cluster] : Object.keys(nodes))
+    .filter((name) => name === root || Object.hasOwn(auth?.users ?? {}, name))
+    .map(
+      (name) =>
+        `auth: every client can act as the user ${name} at the JSON gateway, because a member's certificate has this common name: rename one of them`,
+    )
 }
 
 function logsInByCertificate({ tls }: Partly<Inventory>): boolean {
