@@ -27,7 +27,7 @@ const stderrLines = async (line: string): Promise<string[]> => {
 test.each([
   ['save --help', 'save', 'etcd-deploy snapshot save', 'etcd-deploy'],
   ['save backup.db', 'save', 'etcd-deploy snapshot save', 'etcd-deploy'],
-  ['enable', 'enable', 'etcd-deploy tls enable', 'etcd-deploy'],
+  ['enable', 'enable', 'etcd-deploy tls enable, or etcd-deploy auth enable', 'etcd-deploy'],
   ['issue', 'issue', 'etcd-deploy certs issue', 'etcd-deploy'],
   ['certs rotate-certs', 'rotate-certs', 'etcd-deploy rotate-certs', 'etcd-deploy certs'],
   ['snapshot sav --help', 'sav', 'etcd-deploy snapshot save', 'etcd-deploy snapshot'],
