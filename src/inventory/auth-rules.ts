@@ -27,7 +27,7 @@ export function authWarnings(inventory: Partly<Inventory>): string[] {
         `${pathText(['auth', 'users', name])} cannot log in: it has no password, and ${whyNoCertificateLogin(inventory)}`,
     ),
     ...memberLoginWarnings(inventory),
-    ...overlapWarnings(auth),
+    ...prefixWarnings(auth),
   ]
 }
 
@@ -93,13 +93,15 @@ function userProblems({ roles = {}, users = {} }: Partly<AuthOptions>, name: str
   return problems
 }
 
-/** `/app` also covers `/app2/`, which is rarely meant. */
-function overlapWarnings({ roles = {} }: Partly<AuthOptions>): string[] {
+/** `/app` also covers `/app2/`, and `/app/*` does not cover `/app/x`. Neither is refused, because an adopted cluster may have such roles. */
+function prefixWarnings({ roles = {} }: Partly<AuthOptions>): string[] {
   const prefixes = Object.entries(roles).flatMap(([role, granted]) => {
     const all = accesses.flatMap((access) => granted?.[access] ?? [])
     return [...new Set(all.filter((keys) => typeof keys === 'string'))].map((prefix) => ({ role, prefix }))
   })
   return prefixes.flatMap(({ role, prefix }) => {
+    if (prefix.includes('*'))
+      return `${pathText(['auth', 'roles', role])}: etcd has no wildcards, so ${quoted(prefix)} covers only keys that contain this star: write ${quoted(prefix.slice(0, prefix.indexOf('*')))}`
     if (prefix === '' || prefix.endsWith('/')) return []
     const other = prefixes.find(
       (each) => each.role !== role && each.prefix !== prefix && each.prefix.startsWith(prefix),

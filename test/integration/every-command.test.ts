@@ -137,7 +137,7 @@ test('authentication is turned on, gets a new key, and is turned off', async () 
   const { node1 = {} } = site.inventory.nodes
   site.edit({ version: '3.7.3', nodes: { node1 }, auth: { roles: { viewer: { read: ['/app/'] } } } })
   await run('auth enable', ['--yes', '--allow-downtime'])
-  expect(await run('auth list')).toMatch(/authentication is on[^]*viewer +read \/app\//)
+  expect(await run('auth list')).toMatch(/authentication is on[^]*viewer +read the prefix \/app\//)
   await run('auth rotate-key', ['--yes', '--allow-downtime'])
   await run('auth disable', ['--yes'])
   await expectData(['node1'])

@@ -106,10 +106,15 @@ function rightsLacking({ version }: Cluster, auth: Auth, program: string, needs:
   // Patroni needs only the keys of its own cluster, below the prefix.
   const may = (denied: 'read' | 'write'): boolean =>
     granted.some(
-      (each) => each.access !== denied && (coversPrefix(each, prefix) || each.key.toString().startsWith(prefix)),
+      (each) => each.access !== denied && (coversPrefix(each, prefix) || isBelow(each.key.toString(), prefix)),
     )
   if (may('read') && may('write')) return []
   return [`${program} keeps its keys in ${prefix} by default, but no role of ${user} has readWrite for them`]
 }
 
 const onlyRootCompacts = ['3.4.42', '3.5.28', '3.6.9']
+
+/** A star is no wildcard, so such a prefix covers no key of the program. */
+function isBelow(key: string, prefix: string): boolean {
+  return key.startsWith(prefix) && !key.includes('*')
+}

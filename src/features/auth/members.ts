@@ -4,12 +4,15 @@ import { observeHosts } from '../../observe/hosts.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import type { PkiStore } from '../../pki/store.ts'
+import { openProvider } from '../../session/etcd-provider.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { refuseMismatch } from '../../session/preflight-run.ts'
 import { runStages } from '../../session/run-stages.ts'
 import type { Session } from '../../session/session.ts'
+import { noInputs } from '../../session/step-inputs.ts'
 import { withLocks } from '../../session/with-locks.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
+import { rollingRestart } from '../../steps/rolling-restart.ts'
 import { clusterToken } from './new-cluster.ts'
 import { makeTokenKey } from './tokens/token-key.ts'
 
@@ -36,6 +39,13 @@ export async function openMembers(whole: Session): Promise<Members> {
   // The checks of every run know best why there is no cluster, or no pki/.
   await refuseMismatch(session, observed)
   throw refusedError({ message: `${pki.dir} has no record of the cluster ${name}`, next: 'run: etcd-deploy up' })
+}
+
+/** Whether a member does not run with the settings in `pki/` and in the inventory yet, as after an interrupted run. */
+export async function hasRestartsLeft({ session, observed }: Members): Promise<boolean> {
+  const provider = await openProvider(session, { may: 'change', uses: noInputs })
+  const desired = await provider.prepare(observed, { purpose: 'plan' })
+  return desired !== undefined && rollingRestart.next(desired, observed).length > 0
 }
 
 /** Restarts the members that do not run with the key and the settings in `pki/`, one at a time. */

@@ -6,6 +6,7 @@ import type { InsideEtcd } from '../../session/inside-etcd.ts'
 import { namedInventory, type ChangeOptions } from '../../session/options.ts'
 import type { Session } from '../../session/session.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
+import { declaredClients, warnOfLockedOut } from './switch/locked-out.ts'
 import { tokenAdditions } from './tokens/token-key.ts'
 import { applyUsers } from './users/apply.ts'
 import { changesOf } from './users/changes.ts'
@@ -49,7 +50,8 @@ async function plan(
   const comparison = await compare(auth, found, store, session.reveal)
   const turnsOn = !found.isOn && (!exists || isNewCluster(store, observed))
   warnOfPasswords(session, comparison.unusable)
-  if (!found.isOn && !turnsOn) warnOfOff(session, options)
+  if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(cluster), found)
+  else warnOfOff(session, options)
   const differences = [...comparison.differences.map(withConsent), ...(turnsOn ? [turnOn] : [])]
   return differences.length === 0 ? [] : [changesOf(cluster, node, differences, found)]
 }
@@ -70,7 +72,8 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   if (isNew) await forgetNewCluster(store)
   if (turnsOn)
     session.emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })
-  else if (!found.isOn) warnOfOff(session, options)
+  if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(session.cluster), found)
+  else warnOfOff(session, options)
   warnOfPasswords(
     session,
     unusable.filter(({ isNeeded }) => !isNeeded),

@@ -36,6 +36,7 @@ test.each([
   [{}, { roles: { a: { read: ['/app', '/app2/'] } } }, []],
   [{}, { users: { node2: { roles: [] }, prod: { roles: [] } } }, ['can act as the user node2']],
   [{ certificates: 'shared' }, { users: { node2: { roles: [] }, prod: { roles: [] } } }, ['can act as the user prod']],
+  [{}, { roles: { a: { read: ['/app/*'] } } }, ['only keys that contain this star: write "/app/"']],
   [{ mode: 'off' }, { root: { password } }, ['roles isolate nothing']],
   [{ mode: 'server' }, { root: { password }, users: { u: { roles: [] } } }, ['auth.users.u cannot log in']],
 ])('tls: %j with auth: %j warns of %j', (tls, auth, warnings) => {

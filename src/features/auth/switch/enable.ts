@@ -20,13 +20,13 @@ import {
   preparePeerIsolation,
   provePeerIsolation,
 } from '../../certificates/api.ts'
-import { openMembers, restartWithKey } from '../members.ts'
+import { hasRestartsLeft, openMembers, restartWithKey } from '../members.ts'
 import { forgetNewCluster } from '../new-cluster.ts'
 import { keyOf, managesTokens } from '../tokens/token-key.ts'
 import { applyUsers } from '../users/apply.ts'
 import { compare, refuseUnusable, type Comparison } from '../users/compare.ts'
 import { needMemberForAuth, readAuthOn } from '../users/read.ts'
-import { clientsOf, lockedOut } from './locked-out.ts'
+import { clientsOf, undeclaredUsers, warnOfLockedOut } from './locked-out.ts'
 
 type EnableOptions = ChangeOptions & AfterRunOptions
 
@@ -43,13 +43,13 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     const found = await readAuthOn(session, needMemberForAuth(cluster, observed))
     const comparison = await compare(auth, found, store, session.reveal)
     refuseUnusable(comparison.unusable)
-    refuse(session, checkPeerIsolation(cluster, store))
+    const peerProblems = checkPeerIsolation(cluster, store)
+    refuse(session, peerProblems)
     refuseOtherAdmin(session, store)
     await checkAfterRun(session, options)
 
     const needsKey = managesTokens(cluster) && keyOf(cluster, store, token, observed) === undefined
-    const isolates = isPeerIsolationDue(cluster, store)
-    const restarts = needsKey || isolates
+    const restarts = needsKey || isPeerIsolationDue(cluster, store) || (await hasRestartsLeft(members))
     if (!found.isOn) await confirmSwitch(session, auth, store, comparison, restarts)
     if (restarts) await confirmRestarts(session, options, 'for authentication', observed)
 
@@ -62,7 +62,7 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     await applyUsers(session, options, needMemberForAuth(cluster, after), wishes)
     await forgetNewCluster(store)
     await proveLogins(session, options)
-    if (isolates) await provePeerIsolation(session)
+    if (cluster.tls.mode !== 'off' && peerProblems.length === 0) await provePeerIsolation(session)
     emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })
     return exitCode.done
   })
@@ -77,9 +77,14 @@ async function confirmSwitch(
   restarts: boolean,
 ): Promise<void> {
   const { cluster, emit, ask } = session
-  const others = [...found.users.keys()].filter((name) => name !== root && !Object.hasOwn(auth.users, name))
-  const lines = lockedOut(cluster, auth, clientsOf(cluster, store), others)
-  for (const line of lines) emit({ type: 'warning', code: 'client-without-login', message: `the client ${line}` })
+  const others = undeclaredUsers(auth, found)
+  const clients = clientsOf(cluster, store)
+  warnOfLockedOut(session, auth, clients, found)
+  for (const { name } of clients.filter(({ cn }) => cn === root && logsInByCertificate(cluster)))
+    emit({
+      type: 'warning',
+      message: `the client ${name} may still do everything: its certificate has the common name root`,
+    })
   if (others.length > 0)
     emit({
       type: 'warning',

@@ -5,6 +5,8 @@ import { root } from '../../../inventory/auth-names.ts'
 import type { Auth, Cluster } from '../../../inventory/model.ts'
 import { handedOut } from '../../../pki/handed-out.ts'
 import type { PkiStore } from '../../../pki/store.ts'
+import type { Session } from '../../../session/session.ts'
+import type { FoundAuth } from '../users/read.ts'
 
 export interface Client {
   name: string
@@ -22,6 +24,26 @@ export function clientsOf({ tls, deliveries = [] }: Cluster, store: PkiStore | u
       const leaf = deliveries.some(({ client }) => client === name) ? undefined : handedOut(store, name)
       return { name, cn: leaf === undefined ? declared.get(name)?.cn || undefined : leaf.certificate.name.cn }
     })
+}
+
+export function warnOfLockedOut(
+  { cluster, emit }: Pick<Session, 'cluster' | 'emit'>,
+  auth: Auth,
+  clients: readonly Client[],
+  found: FoundAuth,
+): void {
+  for (const line of lockedOut(cluster, auth, clients, undeclaredUsers(auth, found)))
+    emit({ type: 'warning', code: 'client-without-login', message: `the client ${line}` })
+}
+
+export function undeclaredUsers(auth: Auth, { users }: FoundAuth): string[] {
+  return [...users.keys()].filter((name) => name !== root && !Object.hasOwn(auth.users, name))
+}
+
+/** The clients of the inventory, with the certificates that `up` gives them. Prometheus needs no login. */
+export function declaredClients({ tls }: Cluster): Client[] {
+  const all = tls.mode === 'off' ? [] : Object.entries(tls.clients)
+  return all.filter(([name]) => name !== prometheusName).map(([name, { cn }]) => ({ name, cn: cn || undefined }))
 }
 
 /** Describes each client that etcd will or may refuse with authentication on. `others`: users in etcd that the inventory does not name. */

@@ -38,8 +38,8 @@ export async function comparePasswords(
       throw error
     })
     if (secret instanceof DeployError) return { kind: 'missing', error: secret }
-    const problem = passwordProblem(secret.reveal())
-    if (problem !== undefined) return { kind: 'invalid', error: invalid(user, source, problem) }
+    const error = invalidPassword(user, source, secret.reveal())
+    if (error !== undefined) return { kind: 'invalid', error }
     if (hash === undefined || hash === '') return { kind: 'unrecorded', secret }
     return { kind: (await hashOf(secret, hash.split(':')[1])) === hash ? 'same' : 'changed', secret }
   }
@@ -72,16 +72,18 @@ export async function recordPasswords(
   await storedState.write(store, { ...storedState.read(store), clusterId, passwords })
 }
 
-function passwordProblem(password: string): string | undefined {
-  if (password === '') return 'is empty'
-  if (/\p{Cc}/u.test(password)) return 'has several lines or control characters'
-  if (password.trim() !== password) return 'begins or ends with a space, which etcdctl would remove'
-  return Buffer.byteLength(password) > 72 ? 'is longer than the 72 bytes that etcd accepts' : undefined
-}
-
-function invalid(user: string, source: SecretSource, problem: string): DeployError {
+function invalidPassword(user: string, source: SecretSource, password: string): DeployError | undefined {
   const place = source.from === 'prompt' ? '' : ` in the ${secretText(source)}`
-  return usageError(`the password of ${user}${place} ${problem}`, 'choose another password')
+  const invalid = (problem: string, next: string): DeployError =>
+    usageError(`the password of ${user}${place} ${problem}`, next)
+  if (password.trim() === '') return invalid('is empty', 'give the password there')
+  if (password.trim() !== password)
+    return invalid('begins or ends with a space or a line end', 'remove that space or line end')
+  if (/\p{Cc}/u.test(password))
+    return invalid('has several lines or control characters', 'give only the password, on one line')
+  if (Buffer.byteLength(password) > 72)
+    return invalid('is longer than the 72 bytes that etcd accepts', 'choose a shorter password')
+  return undefined
 }
 
 function hashOf(password: Secret, salt = randomBytes(16).toString('hex')): Promise<string> {

@@ -63,13 +63,13 @@ export function rangeArguments(range: Range): { flags: string[]; keys: string[] 
     : { flags: [], keys: [keys.from, keys.to] }
 }
 
-/** `read and write /service/*` */
+/** `read and write the prefix /service/` */
 export function permissionText({ access, ...range }: Permission): string {
   return `${access === 'readWrite' ? 'read and write' : access} ${keysText(keysOf(range))}`
 }
 
 function keysText(keys: Keys): string {
-  if (typeof keys === 'string') return keys === '' ? 'all keys' : `${keys}*`
+  if (typeof keys === 'string') return keys === '' ? 'all keys' : `the prefix ${keys}`
   if ('key' in keys) return `the key ${keys.key}`
   return `the keys from ${keys.from}${keys.to === undefined ? ' on' : ` up to ${keys.to}`}`
 }

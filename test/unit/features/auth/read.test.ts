@@ -21,7 +21,11 @@ const parse = (...lines: string[][]) => parseAuth('node1', `${lines.flat().join(
 test('reads answers whose lines are mixed', () => {
   const found = parse(role.slice(0, 1), user, on, role.slice(1), lists)
   expect(found).toMatchObject({ isOn: true, clusterId: '14841639068965178418', users: new Map([['a b', ['r']]]) })
-  expect(found.roles.get('r')?.map(permissionText)).toEqual(['read all keys', 'read and write /a/*', 'write the key k'])
+  expect(found.roles.get('r')?.map(permissionText)).toEqual([
+    'read all keys',
+    'read and write the prefix /a/',
+    'write the key k',
+  ])
 })
 
 test.each([

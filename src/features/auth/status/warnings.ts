@@ -1,0 +1,74 @@
+import { layoutOf } from '../../../etcd/layout.ts'
+import { logsInByCertificate } from '../../../etcd/login/layout.ts'
+import { atLeast, compareVersions } from '../../../etcd/releases/versions.ts'
+import { reachedHosts } from '../../../observe/state.ts'
+import { certificatesIn } from '../../../preflight/pki-match.ts'
+import { advisoriesOf } from '../../../preflight/releases/advisories.ts'
+import type { StatusFacts, StatusWarning } from '../../../session/status-section.ts'
+import type { FoundAuth } from '../users/read.ts'
+
+export function authWarnings(facts: StatusFacts, { isOn, users }: FoundAuth): StatusWarning[] {
+  return isOn ? [...bypassWarnings(facts), ...memberLoginWarnings(facts, users), ...tokenWarnings(facts)] : [offWarning]
+}
+
+const offWarning: StatusWarning = {
+  code: 'auth-off',
+  host: undefined,
+  message: 'the inventory has auth, but authentication is off: every client may read and change all keys',
+  next: ['turn it on: etcd-deploy auth enable'],
+  needsAttention: true,
+}
+
+function bypassWarnings({ observed }: StatusFacts): StatusWarning[] {
+  const running = new Set(reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.version ?? []))
+  return [...running].flatMap((version) => {
+    const known = advisoriesOf(version).filter(({ bypassesRoles }) => bypassesRoles === true)
+    const fixed = known
+      .map(({ fixedIn }) => fixedIn)
+      .toSorted(compareVersions)
+      .at(-1)
+    if (fixed === undefined) return []
+    return {
+      code: 'roles-bypassed',
+      host: undefined,
+      message: `in etcd ${version}, users can get around their permissions (${known.map(({ id }) => id).join(', ')})`,
+      next: [`upgrade to ${fixed} or newer before you rely on the roles`],
+    }
+  })
+}
+
+/** A request to the JSON gateway without a token and without the header Accept has the login of the server certificate. */
+function memberLoginWarnings({ cluster, observed }: StatusFacts, users: FoundAuth['users']): StatusWarning[] {
+  if (!logsInByCertificate(cluster)) return []
+  return reachedHosts(observed).flatMap(([host, on]) => {
+    const cn = certificatesIn(on, layoutOf(cluster).serverCert)[0]?.name.cn
+    if (cn === undefined || (users.get(cn) ?? []).length === 0) return []
+    return {
+      code: 'member-is-user',
+      host,
+      message: `every client can act as the user ${cn} at the JSON gateway, because the member's certificate has this common name`,
+      next: ['rename the user; or, if another tool has issued the certificate, replace it: etcd-deploy rotate-certs'],
+      needsAttention: true,
+    }
+  })
+}
+
+function tokenWarnings({ cluster, observed }: StatusFacts): StatusWarning[] {
+  const hasPasswords = Object.values(cluster.auth?.users ?? {}).some(({ password }) => password !== undefined)
+  const isSimple = reachedHosts(observed).some(
+    ([, { process, found }]) =>
+      found === undefined && process !== undefined && !(process.environment['ETCD_AUTH_TOKEN'] ?? '').startsWith('jwt'),
+  )
+  if (!hasPasswords || !isSimple || !atLeast(cluster.version, '3.4')) return []
+  const isOwn = cluster.nodes.some(({ settings }) => settings['auth-token'] !== undefined)
+  return [
+    {
+      code: 'simple-tokens',
+      host: undefined,
+      message: "logins with a password do not survive a restart of a member, because it uses etcd's simple tokens",
+      next: [
+        `${isOwn ? 'remove auth-token from settings, then ' : ''}change to signed tokens: etcd-deploy auth enable`,
+      ],
+    },
+  ]
+}
