@@ -3,6 +3,7 @@ import { commandLines } from '../../docs/command-lines.ts'
 import { pages } from '../../docs/pages.ts'
 import { newSite } from '../support/site.ts'
 import { addresses } from './addresses.ts'
+import { auth } from './auth.ts'
 import { certificates } from './certificates.ts'
 import { everyDay } from './every-day.ts'
 import { outdated } from './follow.ts'
@@ -15,7 +16,7 @@ import { upgrades } from './upgrades.ts'
 test('every page with commands is followed, and no expectation is about a command that no page has', async () => {
   const site = await newSite({ nodes: ['node1'] })
   onTestFinished(() => site.remove())
-  const all = [addresses, certificates, everyDay, guides, members, restores, upgrades].flatMap((pagesOf) =>
+  const all = [addresses, auth, certificates, everyDay, guides, members, restores, upgrades].flatMap((pagesOf) =>
     Object.entries(pagesOf(site, readerAt(site))),
   )
   expect(all.map(([page]) => page).toSorted()).toEqual(pages.filter((page) => commandLines(page).length > 0).toSorted())
