@@ -25,7 +25,10 @@ export function openPeerPort(port: PeerPort): ErrorFacts | undefined {
     return {
       code,
       message: 'the peer port admits the certificates of clients, and etcd checks no roles there',
-      next: 'admit only members, without downtime: etcd-deploy tls isolate-peers',
+      next: [
+        'if authentication is still off, this includes the change: etcd-deploy auth enable',
+        'otherwise admit only members, without downtime: etcd-deploy tls isolate-peers',
+      ],
     }
   const { clients, unlimited } = port
   const whom = unlimited.length > 0 ? `of ${unlimited.join(', ')} admits all clients` : `admits ${clients.join(', ')}`

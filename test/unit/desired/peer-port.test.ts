@@ -9,7 +9,10 @@ import { createAdoptedPki, createPki, openPki } from '../../../src/pki/open.ts'
 import type { PkiStore } from '../../../src/pki/store.ts'
 import { peerPortProblems } from '../../../src/preflight/peer-port.ts'
 import { openState } from '../../../src/state/state.ts'
-import { cluster } from '../observe/samples.ts'
+import { checkPeerIsolation } from '../../../src/features/certificates/peers/isolate.ts'
+import { peerPortSection } from '../../../src/features/certificates/peers/status.ts'
+import { makeLeaf } from '../../../src/pki/leaf.ts'
+import { cluster, host } from '../observe/samples.ts'
 import { leafRequest, notBefore, sampleCa } from '../pki/samples.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'peer-port-'))
@@ -105,4 +108,26 @@ test('if the key of the CA for peers is lost, clients get certificates, and a ro
   const store = await adopted({ hasPeerKey: false })
   expect([store.canSign('client'), store.canSign('peer'), store.next]).toEqual([true, false, 2])
   expect(store.trust().peer.map(({ subject }) => subject)).toEqual(['CN=etcd CA peers 1', 'CN=etcd peer CA prod 2'])
+})
+
+test('status warns of a member that has not restarted since pki/ requires the name', async () => {
+  const store = await newStore()
+  await store.setPeerName('required')
+  const on = host(plain, 'node1')
+  const codesWith = (more: Record<string, string>) => {
+    const process = on.process && { ...on.process, environment: { ...on.process.environment, ...more } }
+    const observed = { hosts: new Map([['node1', { ...on, process }]]) }
+    const facts = { cluster: plain, observed, wire: new Map(), clusterId: undefined, now: new Date() }
+    return peerPortSection.evaluate(facts, store).warnings?.map(({ code }) => code)
+  }
+  expect([codesWith({}), codesWith({ ETCD_PEER_CERT_ALLOWED_CN: 'x' })]).toEqual([['peer-port-open'], undefined])
+})
+
+test('only an adopted cluster is warned that it loses the way back', async () => {
+  const ca = await sampleCa()
+  const leaves = [{ ...(await makeLeaf(ca, leafRequest())), name: 'node1', kind: 'peer' as const }]
+  const formed = { clusterId: 'a', token: '', formedAt: '' }
+  const store = await createAdoptedPki(newDir(), 'prod', plain.tls, { cas: [ca], leaves, formed })
+  expect(checkPeerIsolation(plain, store)).toMatchObject([{ warning: true }])
+  expect(checkPeerIsolation(plain, await newStore())).toEqual([])
 })

@@ -4,14 +4,14 @@ import { refuse } from '../../../engine/refuse.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
 import { openPeerPort } from '../../../preflight/peer-port.ts'
-import { confirmRestarts } from '../../../session/confirm.ts'
+import { confirmRestarts, notConfirmed } from '../../../session/confirm.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
 import { refuseEarly } from '../../../session/preflight-run.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import { withSession } from '../../../session/session.ts'
 import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
 import { proveCertificates } from '../verify.ts'
-import { checkPeerIsolation, isPeerIsolationDue, preparePeerIsolation } from './isolate.ts'
+import { checkPeerIsolation, endsRevert, isPeerIsolationDue, preparePeerIsolation } from './isolate.ts'
 import { provePeerIsolation } from './verify.ts'
 
 /** Lets the peer port of a running cluster admit only members. It needs no operation record, because `pki/` has the stage. */
@@ -27,6 +27,8 @@ export function isolatePeers(options: ChangeOptions): Promise<ExitCode> {
     if (open !== undefined) throw refusedError(open)
     await refuseEarly(session, observed, { recorded: await state.record.read() })
     refuse(session, checkPeerIsolation(cluster, before))
+    if (isDue && endsRevert(before) && !(await session.ask.confirm('Admit only members at the peer port?', '--yes')))
+      throw notConfirmed()
     if (isDue) await confirmRestarts(session, options, 'to admit only members at the peer port', observed)
     await preparePeerIsolation(session, options)
     const { admitPeers } = await import('../../../../playbooks/isolate-peers.ts')

@@ -1,6 +1,6 @@
 import { DeployError, refusedError } from '../../../base/errors.ts'
 import { needsPeerName } from '../../../desired/peer-port.ts'
-import { refusal, type Problem } from '../../../engine/problem.ts'
+import { refusal, warningOn, type Problem } from '../../../engine/problem.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
@@ -18,15 +18,24 @@ export function isPeerIsolationDue(cluster: Cluster, store: PkiStore | undefined
   return cluster.tls.mode !== 'off' && needsPeerName(cluster, store)
 }
 
-/** Refuses if the peer certificates cannot be replaced now. Warns if the peer port will still admit others than members. */
+/** Refuses if the peer certificates cannot be replaced now. Warns of a lost way back, or if others than members stay admitted. */
 export function checkPeerIsolation(cluster: Cluster, store: PkiStore | undefined): Problem[] {
   if (!isPeerIsolationDue(cluster, store)) return peerPortProblems(cluster, store)
-  if (store?.canSign('peer') !== false) return []
+  if (store?.canSign('peer') !== false) {
+    const message =
+      'once the peer port admits only members, adopt --revert is refused: it would reject the previous certificates'
+    return endsRevert(store) ? [warningOn(cluster.name, { message })] : []
+  }
   return refusal({
     message:
       'members need new peer certificates to keep clients away from the peer port, but the key of the CA is lost',
     next: 'replace the CA first, without downtime: etcd-deploy rotate-certs --ca',
   })
+}
+
+/** Whether members may still return to the tool from which they were adopted. */
+export function endsRevert(store: PkiStore | undefined): boolean {
+  return store?.issued.some(({ adopted, ca }) => adopted === true && store.trusted.includes(ca)) === true
 }
 
 /**

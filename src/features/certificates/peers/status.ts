@@ -1,18 +1,37 @@
+import type { ErrorFacts } from '../../../base/errors.ts'
 import { peerPortOf } from '../../../desired/peer-port.ts'
+import { reachedHosts } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { openPeerPort } from '../../../preflight/peer-port.ts'
-import type { StatusSection } from '../../../session/status-section.ts'
+import type { StatusFacts, StatusSection } from '../../../session/status-section.ts'
 
 /** Warns if clients can get around their roles at the peer port. */
 export const peerPortSection: StatusSection<object, PkiStore | undefined> = {
   read: async (_, pki) => pki,
-  evaluate: ({ cluster }, pki) => {
+  evaluate: (facts, pki) => {
+    const { cluster } = facts
     const isKnown = pki !== undefined || cluster.tls.mode === 'off'
     const open = cluster.auth && isKnown ? openPeerPort(peerPortOf(cluster, pki)) : undefined
-    if (open === undefined) return { json: {} }
-    const { code, message, next = [] } = open
+    const warning = open ?? notRestarted(facts, pki)
+    if (warning === undefined) return { json: {} }
+    const { code, message, next = [] } = warning
     return { json: {}, warnings: [{ host: undefined, code, message, next: [next].flat() }] }
   },
   needsAttention: () => false,
   lines: () => [],
+}
+
+/** `pki/` records the goal before the restarts, which may have been interrupted. */
+function notRestarted({ cluster, observed }: StatusFacts, pki: PkiStore | undefined): ErrorFacts | undefined {
+  if (pki?.peerName !== 'required' || cluster.tls.mode === 'off') return undefined
+  const limits = ['ETCD_PEER_CERT_ALLOWED_CN', 'ETCD_PEER_CERT_ALLOWED_HOSTNAME']
+  const names = reachedHosts(observed).flatMap(([name, { process }]) =>
+    process === undefined || limits.some((limit) => limit in process.environment) ? [] : [name],
+  )
+  if (names.length === 0) return undefined
+  return {
+    code: 'peer-port-open',
+    message: `the peer port of ${names.join(', ')} still admits clients: the restart for this change is missing`,
+    next: 'run the interrupted command again, or: etcd-deploy tls isolate-peers',
+  }
 }
