@@ -57,7 +57,8 @@ export async function confirmReplacing(
       now: new Date(),
       ...(saved !== undefined && (await compare(saved, source))),
     })
-    emit({ type: 'warning', message: loss })
+    const compares = `to see which keys change: etcd-deploy backup fetch ${source.from}, then restore that file instead`
+    emit({ type: 'warning', message: loss, ...(later && { next: [compares] }) })
     warnOfV2Keys(session, observed)
     const v2 = v2Sentence(v2KeysOf(observed))
     const question = [
