@@ -12,6 +12,7 @@ import { applyUsers } from './users/apply.ts'
 import { changesOf } from './users/changes.ts'
 import { compare, nothingFound, refuseUnusable, type Comparison } from './users/compare.ts'
 import { turnOn, type Difference } from './users/differences.ts'
+import { isTyped } from './users/passwords.ts'
 import { memberForAuth, readAuthOn } from './users/read.ts'
 
 /** The part of `plan` and `up` that is about users and roles. */
@@ -98,8 +99,7 @@ async function askForConsent(
     // A typing mistake must not become the new password.
     ...differences.flatMap((each) => {
       if (each.kind !== 'password' && each.kind !== 'password-check') return []
-      const source = each.user === 'root' ? auth.root?.password : auth.users[each.user]?.password
-      if (typeof source !== 'object' || source.from !== 'prompt') return []
+      if (!isTyped(auth, each.user)) return []
       const question = `Set the password of ${each.user} to the one that you typed (${each.why})?`
       return { about: [each], question, kept: `the password of ${each.user} was not changed` }
     }),

@@ -35,6 +35,9 @@ export async function issueClient(
   await writeClientFiles(store, leaf, directory)
   const until = leaf.certificate.notAfter.toISOString().slice(0, 10)
   printNote(`${directory}: ca.crt, ${name}.crt and ${name}.key, ${leaf.certificate.subject}, valid until ${until}`)
+  const user = leaf.certificate.name.cn ?? name
+  if (cluster.auth !== undefined && user !== 'root' && !Object.hasOwn(cluster.auth.users, user))
+    printNote(`auth.users has no user ${user}: without a login, this client can use no key`)
   if (leaf.clamped) printNote('the certificate expires with its CA, earlier than requested')
 }
 

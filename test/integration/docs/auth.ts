@@ -1,15 +1,21 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { labHost, labReset } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import type { Site } from '../support/site.ts'
 import type { Followed } from './follow.ts'
+
+const password = 'Pa55word-of-patroni'
 
 export function auth(site: Site): Record<string, Followed> {
   return {
     'docs/auth.md': {
       steps: {
         'etcd-deploy up': { before: () => declareUsers(site) },
+        'etcd-deploy auth enable': {
+          before: () => hostOutput('node1', 'echo by-hand | etcdctl user passwd patroni --interactive=false'),
+          after: () => hostOutput('node1', 'etcdctl --user patroni user get patroni', `${password}\n`),
+        },
         'etcd-deploy endpoints --for patroni': {
           after: ({ stdout }) => expect(stdout).toContain('  username: patroni\n  password: PASSWORD\n'),
         },
@@ -26,10 +32,12 @@ export function auth(site: Site): Record<string, Followed> {
 async function declareUsers(site: Site): Promise<void> {
   await labReset(['node1'])
   const file = join(site.folder, 'password')
-  writeFileSync(file, 'Pa55word-of-patroni\n')
+  writeFileSync(file, `${password}\n`)
   site.edit({
     nodes: { node1: { address: labHost('node1').address } },
-    tls: { clients: { patroni: { cn: false }, apiserver: { cn: 'apiserver' }, prometheus: { cn: 'prometheus' } } },
+    tls: {
+      clients: { patroni: { cn: false }, 'kube-apiserver': { cn: 'apiserver' }, prometheus: { cn: 'prometheus' } },
+    },
     auth: {
       roles: { patroni: { readWrite: ['/service/'] }, metrics: {} },
       users: {

@@ -25,6 +25,8 @@ import { forgetNewCluster } from '../new-cluster.ts'
 import { keyOf, managesTokens } from '../tokens/token-key.ts'
 import { applyUsers } from '../users/apply.ts'
 import { compare, refuseUnusable, type Comparison } from '../users/compare.ts'
+import { differencesOf } from '../users/differences.ts'
+import { isTyped, type Password, type Passwords } from '../users/passwords.ts'
 import { needMemberForAuth, readAuthOn } from '../users/read.ts'
 import { clientsOf, undeclaredUsers, warnOfLockedOut } from './locked-out.ts'
 
@@ -57,8 +59,9 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     const after = await restartWithKey(members, options, needsKey ? 'new key' : 'same key')
     // A client must have its certificate without a common name before the gateway asks for a login.
     await afterRun(session, options, 'all', `etcd-deploy auth enable${namedInventory(options)}`)
-    const allowed = comparison.differences.filter(({ kind }) => kind !== 'deletion')
-    const wishes = { auth, passwords: comparison.passwords, allowed, turnsOn: true }
+    const passwords = found.isOn ? toBeTried(auth, comparison.passwords) : comparison.passwords
+    const allowed = differencesOf(auth, found, passwords).filter(({ kind }) => kind !== 'deletion')
+    const wishes = { auth, passwords, allowed, turnsOn: true }
     await applyUsers(session, options, needMemberForAuth(cluster, after), wishes)
     await forgetNewCluster(store)
     await proveLogins(session, options)
@@ -66,6 +69,16 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })
     return exitCode.done
   })
+}
+
+/** No hash shows a password that was changed with etcdctl, but a login does. A typed password is left to `up`, which asks before it sets one. */
+function toBeTried(auth: Auth, passwords: Passwords): Passwords {
+  return new Map(
+    [...passwords].map(([user, password]): [string, Password] => {
+      if (password.kind === 'same') return [user, { ...password, kind: 'unrecorded' }]
+      return [user, 'secret' in password && isTyped(auth, user) ? { ...password, kind: 'same' } : password]
+    }),
+  )
 }
 
 /** Lists all that is known about the clients, and asks. */

@@ -24,6 +24,11 @@ export function usersWithRoot({ users, root: own }: Auth): [string, AuthUser][] 
   return [...Object.entries(users), [root, { roles: [root], ...own }]]
 }
 
+export function isTyped(auth: Auth, user: string): boolean {
+  const source = (user === root ? auth.root : auth.users[user])?.password
+  return typeof source === 'object' && source.from === 'prompt'
+}
+
 export async function comparePasswords(
   auth: Auth,
   hashes: ReadonlyMap<string, string>,

@@ -6,7 +6,7 @@ import { atLeast } from '../../../etcd/releases/versions.ts'
 import { nodeEntry } from '../../../inventory/source/node-entry.ts'
 import { needStore, withLocalSession, type LocalSession } from '../../../session/local-session.ts'
 import { clientSettings, type ClientAccess, type Program } from './client-settings.ts'
-import { accessOf, loginFor, loginNotes } from './login.ts'
+import { accessOf, clientOfUser, loginFor, loginNotes } from './login.ts'
 import { dnsRecords } from './dns-records.ts'
 import { checksClientPort, haproxyConfig, listenPlace, listenWarnings } from './haproxy.ts'
 import { commonServerNames, sniOf } from './server-names.ts'
@@ -41,7 +41,7 @@ export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
     const { cluster } = session
     refuseUnfitOptions(options)
     const urls = cluster.nodes.flatMap((node) => clientUrls(cluster, node))
-    const { client, files, dir } = filesFor(session, options)
+    const { client, files, dir } = filesFor(session, { ...clientOfUser(session, options), ...options })
     const login = loginFor(session, options, client)
     const access = { endpoints: urls, ...files, ...accessOf(login) }
     const json: EndpointsJson = { v: 1, type: 'endpoints', ...access }
@@ -52,7 +52,7 @@ export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
       session.printNote(
         `kubeadm 1.34 and later needs etcd ${leastForKubeadm} or later, and this cluster has ${cluster.version}: see etcd-deploy upgrade --help`,
       )
-    for (const note of loginNotes(login, options)) session.printNote(note)
+    for (const note of loginNotes(login, options, client)) session.printNote(note)
     warnOfMissing(session)
     const isDelivered = cluster.deliveries?.some((each) => each.client === client && each.directory === dir) === true
     if (client !== undefined && dir !== undefined && !isDelivered)

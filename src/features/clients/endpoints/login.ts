@@ -1,4 +1,6 @@
 import { usageError } from '../../../base/errors.ts'
+import { adminName } from '../../../desired/certificate-requests.ts'
+import { usableClients } from '../../../desired/revoked-clients.ts'
 import { newestOf } from '../../../pki/client-files.ts'
 import type { LocalSession } from '../../../session/local-session.ts'
 import { clientLogin, type ClientLogin } from '../../auth/api.ts'
@@ -7,6 +9,11 @@ import { passwordPlaceholder, type ClientAccess, type Program } from './client-s
 interface Wishes {
   for?: Program
   user?: string
+}
+
+/** `--user` selects the client of the same name. */
+export function clientOfUser({ store }: Pick<LocalSession, 'store'>, { user }: Wishes): { client?: string } {
+  return store && user !== undefined && usableClients(store).includes(user) ? { client: user } : {}
 }
 
 /** `name`: the client whose certificate the program gets. Returns undefined if the program needs no login. */
@@ -29,7 +36,16 @@ export function accessOf(login: ClientLogin | undefined): Pick<ClientAccess, 'us
   return { ...(user !== undefined && { user }), ...(hasPassword && { password: passwordPlaceholder }) }
 }
 
-export function loginNotes(login: ClientLogin | undefined, { for: program }: Wishes): string[] {
+export function loginNotes(
+  login: ClientLogin | undefined,
+  { for: program, user }: Wishes,
+  client: string | undefined,
+): string[] {
+  if (user !== undefined && user !== 'root' && client === adminName)
+    return [
+      `this is the certificate of the admin: do not give it to ${user}, but select another one with --client`,
+      ...(login?.lacks ?? []),
+    ]
   if (login?.user === undefined || program === 'etcdctl') return login?.lacks ?? []
   const how = login.hasPassword
     ? `replace ${passwordPlaceholder} with the password of ${login.user}`
