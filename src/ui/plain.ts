@@ -53,7 +53,8 @@ export function plainRenderer(
     if (!hasNewWords && !(hasChanged && now() >= step.dueMs)) return
     step.dueMs = now() + everyMs
     step.state = state ?? step.state
-    const left = state === undefined && step.amount !== undefined ? msLeft(step.amount, now()) : undefined
+    const isAmount = state === undefined || /\d/.test(state)
+    const left = isAmount && step.amount !== undefined ? msLeft(step.amount, now()) : undefined
     print(colors.dim(cleanLine(`${phraseOf(event)}${left === undefined ? '' : `, ${secondsText(left)} left`}`)))
   }
 

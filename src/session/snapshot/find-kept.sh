@@ -6,5 +6,6 @@ for folder in "$1/snapshot.kept.$2" "/var/tmp/snapshot.kept.$2"; do
   [ ! -L "$folder" ] && [ -O "$folder" ] && [ -s "$folder/header" ] || continue
   touch -- "$folder"
   printf '%s\n' "$folder" $(($(date +%s) - $(stat -c %Y -- "$folder/expire")))
-  exec cat -- "$folder/header"
+  cat -- "$folder/header"
+  break
 done

@@ -137,7 +137,11 @@ async function keep(handle: FileHandle, earlierSync: Promise<void>, part: string
   await handle.sync()
   giveName(part, file)
   const folder = await open(dirname(file), 'r')
-  await folder.sync().finally(() => folder.close())
+  try {
+    await folder.sync()
+  } finally {
+    await folder.close()
+  }
 }
 
 class NotWritten extends DeployError {}
