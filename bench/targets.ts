@@ -93,7 +93,8 @@ const whys = {
   hosts are ready. It also sends etcdutl, half as much again, while the members start. The table of steps shows what each precaution costs.
   Here the controller and the hosts share their cores, so the transfer waits for the processor, and a second SSH channel gains little.`,
   noop: `**Nothing to change**: it is compared with a mere SSH login. etcd-deploy first starts Node.js and loads the inventory, which is a program;
-  after the login it reads each host with one script. The table of an \`up\` that has nothing to change shows both times.`,
+  after the login it reads each host with one script. The table of an \`up\` that has nothing to change shows both times. In
+  \`node --cpu-prof\`, no function has more than 4% of the controller's time: most of it is code that runs for the first time.`,
   status: `**Status**: in addition to what an \`up\` reads, it shakes hands with the client and peer port of each member.`,
   rotate: `**New certificates**: etcd-deploy tries the new certificate on one member first, and then proves with handshakes that each member uses its
   new one and accepts those of all others.`,
