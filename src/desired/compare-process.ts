@@ -33,7 +33,10 @@ export function describeDifferences(running: ObservedProcess, member: DesiredMem
       if (name === replacedBinary) return 'its binary was replaced after it was started'
       if (name === 'DEPLOYED_UNIT') return 'it was started with other settings of its unit'
       if (name === 'DEPLOYED_TRUST') return 'it trusts the previous CA bundle'
-      if (name === 'DEPLOYED_TOKEN_KEY') return 'it does not use the present key for login tokens'
+      if (name === 'DEPLOYED_TOKEN_KEY')
+        return name in member.environment
+          ? 'it does not use the present key for login tokens'
+          : 'it loses the key for login tokens, but authentication stays as it is (etcd-deploy auth disable turns it off)'
       const [now, desired] = [running.environment[name], member.environment[name]]
       if (now === undefined) return `it runs without ${name}=${desired}`
       return desired === undefined

@@ -9,8 +9,10 @@ import { accesses } from '../../../inventory/auth-names.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
 import { memberAccess } from '../../../observe/etcdctl-shell.ts'
 import type { ObserveContext } from '../../../observe/hosts.ts'
+import { lacksLogin } from '../../../observe/login.ts'
 import { isHealthy, isLeader } from '../../../observe/members.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
+import { refuseWithoutLogin } from '../../../preflight/etcd-auth.ts'
 import type { Permission } from './permissions.ts'
 
 /** The users and roles that etcd has. */
@@ -34,6 +36,8 @@ export function memberForAuth(cluster: Cluster, observed: ObservedState): Node |
 
 export function needMemberForAuth(cluster: Cluster, observed: ObservedState): Node {
   const node = memberForAuth(cluster, observed)
+  const on = node && reached(observed, node.name)
+  if (on === undefined || lacksLogin(on)) refuseWithoutLogin(cluster, observed)
   if (node !== undefined) return node
   throw new DeployError({
     message: 'no member is healthy, so the users and roles cannot be read',
