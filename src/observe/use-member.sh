@@ -87,6 +87,7 @@ point_to() {
   etcdctl=$as_root login_seconds=4
 }
 etcdctl_soon() { timeout -k 1 $((5 + login_seconds)) "$etcdctl" --dial-timeout=1s --command-timeout=2s "$@"; }
+# shellcheck disable=SC2030,SC2031 # It is meant for this call alone
 with_login() (export LOGIN="$1"; shift; "$@") # never or report (see log-in.sh), then a command
 wants_user() { case $1 in *'user name is empty'* | *'etcdserver: permission denied'* | *'auth: permission denied'*) ;; *) false ;; esac; }
 # etcd checks the user only after the quorum has confirmed the read, so a member shows its health also without a login. But if the host
