@@ -2,6 +2,8 @@ import { mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { clientsOf } from '../../integration/support/cluster.ts'
+import { expectWritten, makeLarge, writeEverywhere, type Writer } from '../../integration/support/large-database.ts'
 import { hideHosts, nodesInFile, ownEtcdctl, untilLeaderless } from '../../integration/support/lost-hosts.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
 import { copyFolder } from '../../integration/support/site.ts'
@@ -53,4 +55,30 @@ export const recoverOperations: readonly Operation[] = [
       }
     },
   },
+  {
+    command: 'snapshot restore',
+    variant: 'a large file',
+    clients: 'none',
+    once: true,
+    long: true,
+    leavesOther: true,
+    async begin({ site }) {
+      const file = join(site.folder, 'large.db')
+      await makeLarge(site)
+      await expectDone(site.run(['snapshot save', file]))
+      await expectDone(site.run(['down', '--yes']))
+      const writer = writeEverywhere(await clientsOf(site))
+      return { args: [file], end: () => expectAllData(writer) }
+    },
+  },
 ]
+
+/** The first member acknowledges writes long before the end, which a second restore would lose. */
+async function expectAllData(writer: Writer): Promise<void> {
+  await writer.untilAcknowledged()
+  const acknowledged = await writer.stop()
+  for (const host of hosts) {
+    await expectWritten(host, acknowledged)
+    expect(await hostOutput(host, `${ownEtcdctl} get large/ --prefix --keys-only | grep -c .`), host).toBe('36\n')
+  }
+}

@@ -6,6 +6,7 @@ import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { clientsOf } from './cluster.ts'
 import { ownEtcdctl } from './lost-hosts.ts'
 import type { Site } from './site.ts'
+import { untilHealthy } from './until-healthy.ts'
 
 /** Writes values that do not compress, until a restore goes through one member. Ends early at the quota. */
 export async function makeLarge(site: Site, megabytes = 36): Promise<void> {
@@ -58,7 +59,7 @@ export function writeEverywhere(clients: Clients): Writer {
   return {
     async untilAcknowledged() {
       const before = acknowledged.length
-      await expect.poll(() => acknowledged.length, { timeout: 60_000 }).toBeGreaterThan(before)
+      await untilHealthy(() => Promise.resolve(acknowledged.length > before))
     },
     async stop() {
       stopped.abort()
