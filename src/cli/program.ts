@@ -4,13 +4,14 @@ import { allFeatures } from '../features/all.ts'
 import { examples } from '../session/command-options.ts'
 import { useFeatures } from '../session/feature.ts'
 import { addCompletion } from './completion-program.ts'
+import { showInGroups } from './overview.ts'
 import { keepRepeatedOptions } from './repeated-options.ts'
 
 /** Declares all commands. Each one loads its code only when it is called. */
 export function program(version: string, end: (code: number) => void): Command {
   const root = new Command('etcd-deploy')
     .description('Deploys and operates etcd clusters on plain Linux hosts over SSH.')
-    .version(version, '-V, --version')
+    .version(version, '-V, --version', 'print the version')
     .exitOverride()
     .showHelpAfterError('(etcd-deploy --help lists the commands)')
     .addHelpText(
@@ -22,5 +23,6 @@ export function program(version: string, end: (code: number) => void): Command {
   for (const addCommands of allFeatures.flatMap(({ commands }) => commands)) addCommands(root, end)
   addCompletion(root, end)
   keepRepeatedOptions(root)
+  showInGroups(root)
   return root
 }
