@@ -9,6 +9,7 @@ import { hostOutput, labHost, labReset, onHost, spareAddress, stateFiles, type N
 import { clientsAt, clientsOf, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
+import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
@@ -60,7 +61,12 @@ test('refuses a new address where the host has another SSH key', async () => {
 test('moves a leader whose host has both addresses without a failed write, and edits the inventory', async () => {
   const [old, other] = [labHost('node2').address, otherAddress('node2')]
   await setAddresses('node2', [old, other])
-  await hostOutput('node1', 'etcdctl move-leader "$(etcdctl member list | grep node2 | cut -d, -f1)"')
+  // The test before took the address away. TCP waits longer after each lost packet, so node2 is back only after some seconds.
+  await untilHealthy(async () => {
+    await hostOutput('node1', 'etcdctl endpoint health --cluster')
+    await hostOutput('node1', 'etcdctl move-leader "$(etcdctl member list | grep node2 | cut -d, -f1)"')
+    return true
+  })
   const source = readFileSync(site.file, 'utf8')
   const recorder = await startRecorder(await clientsOf(site))
   const run = await site.run(['change-ip', 'node2', other, '--yes'])
