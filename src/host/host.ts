@@ -25,6 +25,8 @@ export interface Host {
   lock(fence: Fence, blocks: readonly Script[], options: LockOptions): Promise<Locked | HeldByOther>
   /** Opens a TCP connection through the host's sshd, for TLS handshakes. Rejects with `ForwardingRefused` if sshd forbids it. */
   dial(address: string, port: number, signal: AbortSignal): Promise<Duplex>
+  /** The same through a command of the SSH user, for an sshd that forwards nothing. It needs bash on the host, and one session. */
+  dialByShell?(address: string, port: number, signal: AbortSignal): Promise<Duplex>
   /** The totals of this connection. */
   readonly cost: { commands: number; bytesSent: number; bytesReceived: number }
   close(): void

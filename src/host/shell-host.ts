@@ -1,7 +1,8 @@
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type { Beside } from './shell/beside-sudo.ts'
-import type { Escalation } from './shell/command.ts'
+import { readingShell, type Escalation } from './shell/command.ts'
+import { dialThrough } from './shell/dial.ts'
 import type { Connected } from './connected.ts'
 import { SudoHangs, unresolvedHost, type Attempt } from './shell/failures.ts'
 import type { Host } from './host.ts'
@@ -83,6 +84,11 @@ export function shellHost(
       }
     },
     dial: means.dial,
+    async dialByShell(address, port, signal) {
+      const attempt = { host: name, target: shell.target, what: `connect to ${address}, port ${port}` }
+      const process = await means.open(`exec ${readingShell(undefined)}`, attempt, signal)
+      return dialThrough(process, { host: name, address, port }, signal)
+    },
     close: end,
     ended,
   }

@@ -53,6 +53,7 @@ function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords
     target: host.target,
     ...(host.hostKeys && { hostKeys: host.hostKeys }),
     ...(host.ended && { ended: host.ended }),
+    ...(host.dialByShell && { dialByShell: host.dialByShell }),
     get cost() {
       return host.cost
     },

@@ -1,0 +1,138 @@
+import type { Secret } from '../../base/secret.ts'
+import { failedWith, KvError, reasonOf } from './errors.ts'
+import type { Call, Grpc } from './grpc.ts'
+import { rangeAnswer, rangeRequest, txnAnswer, txnRequest, watchAnswer, watchRequest } from './messages.ts'
+import type { RangeAnswer, RangeOptions, TxnAnswer } from './messages.ts'
+import { allKeys, type KeyEvent, type KeyRange, type KeyValue, type Transaction } from './model.ts'
+import type { Field, Message } from './protobuf.ts'
+
+/** etcd's API for keys and leases. Calls may overlap, but etcd applies those in any order. They reject with `KvError`. */
+export class KvClient {
+  readonly #grpc: Grpc
+  readonly #passwords: readonly Secret<Uint8Array>[]
+  #token: Promise<string> | undefined
+
+  /** `passwords`: those to try for the user root, if etcd asks for a user. */
+  constructor(grpc: Grpc, passwords: readonly Secret<Uint8Array>[] = []) {
+    this.#grpc = grpc
+    this.#passwords = passwords
+  }
+
+  close(): void {
+    this.#grpc.close()
+  }
+
+  async range(range: KeyRange, options: RangeOptions = {}): Promise<RangeAnswer> {
+    const mostBytes = (options.limit ?? 0) > 1 ? { mostBytes: 8 * pageBytes } : {}
+    const request = rangeRequest(range, options)
+    return rangeAnswer(await this.#call({ method: 'KV/Range', what: 'read keys', request, ...mostBytes }))
+  }
+
+  /** The newest revision and the ID of the cluster. */
+  head(): Promise<Pick<RangeAnswer, 'revision' | 'clusterId'>> {
+    return this.range({ key: allKeys.key }, { countOnly: true })
+  }
+
+  /** Reads a range at one revision, in the order of its keys. The member holds each page in memory, so pages are small. */
+  async *pages(range: KeyRange, options: Pick<RangeOptions, 'revision' | 'keysOnly'> = {}): AsyncGenerator<KeyValue[]> {
+    let [key, limit, revision] = [range.key, 16, options.revision]
+    for (;;) {
+      const page = await this.range({ ...range, key }, { ...options, revision, limit }).catch((error: unknown) => {
+        if (!failedWith(error, 'answer-too-large') || limit === 1) throw error
+      })
+      if (page === undefined) {
+        limit = Math.ceil(limit / 8)
+        continue
+      }
+      const last = page.kvs.at(-1)
+      if (last === undefined) return
+      yield page.kvs
+      if (!page.more) return
+      revision ??= page.revision
+      key = Buffer.concat([last.key, Buffer.of(0)])
+      const sizeBytes = page.kvs.reduce((sum, each) => sum + each.key.length + each.value.length, 0)
+      limit = Math.min(mostInPage, 8 * limit, Math.ceil((limit * pageBytes) / sizeBytes))
+    }
+  }
+
+  async txn(transaction: Transaction): Promise<TxnAnswer> {
+    return txnAnswer(await this.#call({ method: 'KV/Txn', what: 'write keys', request: txnRequest(transaction) }))
+  }
+
+  /**
+   * Reads all changes of these revisions, in their order, and never splits a revision. It watches all keys, because only then the last
+   * revision is certain to appear and show the end.
+   */
+  async *events(from: number, to: number): AsyncGenerator<KeyEvent[]> {
+    if (from > to) return
+    // A watch cannot be repeated after a login, so log in before it.
+    await this.head()
+    const call = { method: 'Watch/Watch', what: 'read the history', request: watchRequest(allKeys, from) }
+    for await (const answer of this.#grpc.answers({ ...call, token: await this.#token, staysOpen: true })) {
+      const { events, compacted, refusal } = watchAnswer(answer)
+      const facts = { host: this.#grpc.host, tried: call.what }
+      if (compacted > 0)
+        throw new KvError({ ...facts, reason: 'compacted', compacted, answered: `compacted at revision ${compacted}` })
+      if (refusal !== undefined) throw new KvError({ ...facts, reason: reasonOf(0, refusal), answered: refusal })
+      const wanted = events.filter(({ modRevision }) => modRevision <= to)
+      if (wanted.length > 0) yield wanted
+      if ((events.at(-1)?.modRevision ?? 0) >= to) return
+    }
+    throw this.#grpc.failure(call, 'disconnected', 'the watch has ended')
+  }
+
+  async grantLease(id: bigint, ttlS: number): Promise<void> {
+    // oxfmt-ignore
+    await this.#lease('LeaseGrant', 'grant a lease', [[1, ttlS], [2, id]])
+  }
+
+  async revokeLease(id: bigint): Promise<void> {
+    await this.#lease('LeaseRevoke', 'revoke a lease', [[1, id]])
+  }
+
+  /** The TTL with which the lease was granted, in seconds. Undefined if the lease does not exist. */
+  async leaseTtl(id: bigint): Promise<number | undefined> {
+    return (await this.#lease('LeaseTimeToLive', 'read a lease', [[1, id]])).number(4) || undefined
+  }
+
+  async leases(): Promise<bigint[]> {
+    return (await this.#lease('LeaseLeases', 'list the leases', [])).each(2, (lease) => lease.bigint(1))
+  }
+
+  #lease(method: string, what: string, request: readonly Field[]): Promise<Message> {
+    return this.#call({ method: `Lease/${method}`, what, request })
+  }
+
+  /** Logs in only if etcd asks for it, and again after the token has expired. */
+  async #call(call: Call): Promise<Message> {
+    const used = this.#token
+    try {
+      return await this.#grpc.one({ ...call, token: await used })
+    } catch (error) {
+      if (!failedWith(error, 'login-needed') || this.#passwords.length === 0) throw error
+      if (this.#token === used) this.#token = this.#logIn()
+      return this.#grpc.one({ ...call, token: await this.#token })
+    }
+  }
+
+  async #logIn(): Promise<string> {
+    let failure: unknown
+    for (const password of this.#passwords) {
+      // oxfmt-ignore
+      const request: Field[] = [[1, Buffer.from('root')], [2, password.reveal()]]
+      try {
+        return (await this.#grpc.one({ method: 'Auth/Authenticate', what: 'log in as root', request }))
+          .bytes(2)
+          .toString()
+      } catch (error) {
+        failure = error
+        if (!failedWith(error, 'login-rejected')) break
+      }
+    }
+    this.#token = undefined
+    throw failure
+  }
+}
+
+const pageBytes = 4 * 2 ** 20
+const mostInPage = 1000

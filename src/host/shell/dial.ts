@@ -1,0 +1,58 @@
+import { randomBytes } from 'node:crypto'
+import { Duplex } from 'node:stream'
+
+import { DeployError } from '../../base/errors.ts'
+import { quote } from '../../base/quote.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { unlessAborted } from '../unless-aborted.ts'
+import { write, type Process } from './process.ts'
+import { tail } from './tail.ts'
+
+/** See `Host.dialByShell`. `process` is a shell that waits for a script. */
+export async function dialThrough(
+  process: Process,
+  { host, address, port }: { host: string; address: string; port: number },
+  signal: AbortSignal,
+): Promise<Duplex> {
+  const line = `connected-${randomBytes(8).toString('hex')}`
+  const script = Buffer.from(`set -- ${[address, String(port), line].map(quote).join(' ')}\n${dial}`)
+  const stderr = tail(4096)
+  process.stderr.on('data', (chunk: Buffer) => stderr.add(chunk))
+  const socket = new Duplex({
+    read: () => void process.stdout.resume(),
+    write: (chunk: Buffer, _, done) => void write(process, chunk).then(() => done(), done),
+    destroy(error, done) {
+      process.stdin.end()
+      process.close()
+      done(error)
+    },
+  })
+  const connected = Promise.withResolvers<boolean>()
+  // The login shell may print something first.
+  let before: Buffer | undefined = Buffer.alloc(0)
+  process.stdout.on('data', (chunk: Buffer) => {
+    if (before === undefined) return void (socket.push(chunk) || process.stdout.pause())
+    before = Buffer.concat([before.subarray(-line.length), chunk])
+    const at = before.indexOf(`${line}\n`)
+    if (at === -1) return
+    socket.push(before.subarray(at + line.length + 1))
+    before = undefined
+    connected.resolve(true)
+  })
+  process.stdout.on('end', () => socket.push(null))
+  void process.ended.then(({ kind }) => {
+    connected.resolve(false)
+    if (kind === 'lost') socket.destroy()
+  })
+  void write(process, Buffer.concat([Buffer.from(`${script.length}\n`), script]))
+  try {
+    if (await unlessAborted(connected.promise, signal)) return socket
+    const message = `${host} cannot connect to ${address}, port ${port}`
+    throw new DeployError({ host, message, answered: stderr.text().trim() })
+  } catch (error) {
+    socket.destroy()
+    throw error
+  }
+}
+
+const dial = shellFile(import.meta.url, './dial.sh')

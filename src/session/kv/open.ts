@@ -1,0 +1,119 @@
+import { once } from 'node:events'
+import type { Duplex } from 'node:stream'
+import { connect } from 'node:tls'
+
+import { DeployError } from '../../base/errors.ts'
+import { Secret } from '../../base/secret.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { hostOf } from '../../engine/observe.ts'
+import { runScript } from '../../engine/run-script.ts'
+import { KvClient } from '../../etcd/kv/client.ts'
+import { KvError } from '../../etcd/kv/errors.ts'
+import { Grpc } from '../../etcd/kv/grpc.ts'
+import { placeIn } from '../../etcd/urls.ts'
+import type { Host } from '../../host/host.ts'
+import type { NodeName } from '../../inventory/model.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import type { Session } from '../session.ts'
+
+/** Another etcd than the member, such as a throwaway one. The paths are those of its host. Without `ca`, it is not verified. */
+export interface OtherEtcd {
+  url: string
+  ca?: string
+  cert?: string
+  key?: string
+}
+
+type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
+
+/**
+ * Connects to the member of a host through SSH, and logs in as etcdctl does there. The certificate and the password come from the host, and
+ * stay in memory. Observe the hosts first: that finds members of other tools, and lends a password that a host lacks. Close the client.
+ */
+export async function openKv(context: Context, name: NodeName, other?: OtherEtcd): Promise<KvClient> {
+  const host = hostOf(context.connections, name)
+  const access = await readAccess(context, host, other)
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(30_000)])
+  let socket: Duplex | undefined
+  try {
+    socket = await dial(host, access.url, signal)
+    socket.on('error', () => {})
+    const secured = access.url.startsWith('https:') ? await secure(socket, access, signal) : socket
+    return new KvClient(new Grpc(name, secured, context.signal), access.passwords)
+  } catch (error) {
+    socket?.destroy()
+    context.signal.throwIfAborted()
+    const answered = signal.aborted ? 'no answer within 30 s' : reasonIn(error as Error)
+    throw new KvError({ host: name, tried: `connect to ${access.url}`, reason: 'unavailable', answered })
+  }
+}
+
+interface Access {
+  url: string
+  ca: Buffer | undefined
+  cert: Buffer | undefined
+  key: Secret<Buffer> | undefined
+  passwords: Secret<Uint8Array>[]
+}
+
+async function readAccess({ cluster, signal }: Context, host: Host, other: OtherEtcd | undefined): Promise<Access> {
+  const node = cluster.nodes.find(({ name }) => name === host.name)
+  if (node === undefined) throw new TypeError(`${host.name} is no node`)
+  const more = other === undefined ? [] : [other.url, other.ca ?? '', other.cert ?? '', other.key ?? '']
+  const script = { text: readAccessScript, args: [...memberAccess(clusterOn(cluster, node), node), ...more] }
+  const chunks: Buffer[] = []
+  // This output passes beside sudo, which may record all other output.
+  const stdoutTo = (chunk: Uint8Array): void => void chunks.push(Buffer.from(chunk))
+  const what = 'read how to reach the member'
+  const { code, stderr } = await runScript(host, script, { what, signal, timeoutMs: 30_000, stdoutTo })
+  const lines = Buffer.concat(chunks).toString().split('\n')
+  const all = (word: string): string[] =>
+    lines.flatMap((line) => (line.startsWith(`${word} `) ? [line.slice(word.length + 1)] : []))
+  const files = (word: string): Buffer[] => all(word).map((text) => Buffer.from(text, 'base64'))
+  const [[url], [ca], [cert], [key]] = [all('url'), files('ca'), files('cert'), files('key')]
+  if (code !== 0 || url === undefined)
+    throw new DeployError({
+      host: host.name,
+      message: `could not ${what}`,
+      answered: stderr,
+      next: 'etcd-deploy status',
+    })
+  const firstLine = (file: Buffer): Buffer => (file.includes('\n') ? file.subarray(0, file.indexOf('\n')) : file)
+  const passwords = files('password').map((file) => new Secret(firstLine(file)))
+  return { url, ca, cert, key: key && new Secret(key), passwords }
+}
+
+async function dial(host: Host, url: string, signal: AbortSignal): Promise<Duplex> {
+  const place = placeIn(url)
+  if (place === undefined) throw new Error('this is no valid URL')
+  try {
+    return await host.dial(place.address, place.port, signal)
+  } catch (error) {
+    if (signal.aborted || host.dialByShell === undefined) throw error
+    return host.dialByShell(place.address, place.port, signal)
+  }
+}
+
+async function secure(socket: Duplex, { ca, cert, key }: Access, signal: AbortSignal): Promise<Duplex> {
+  const secured = connect({
+    socket,
+    ALPNProtocols: ['h2'],
+    ca: ca ?? [],
+    rejectUnauthorized: ca !== undefined,
+    // As in Go, an intermediate CA is trusted without its root.
+    allowPartialTrustChain: true,
+    // SSH has proven the host already.
+    checkServerIdentity: () => undefined,
+    ...(cert && key && { cert, key: key.reveal() }),
+  })
+  secured.on('error', () => {})
+  await once(secured, 'secureConnect', { signal })
+  return secured
+}
+
+function reasonIn(error: Error): string {
+  return error instanceof DeployError && error.answered ? `${error.message}: ${error.answered}` : error.message
+}
+
+const readAccessScript = shellFile(import.meta.url, './read-access.sh')

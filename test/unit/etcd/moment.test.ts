@@ -1,0 +1,49 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { markBefore, markText, momentOf, timeText } from '../../../src/etcd/moment.ts'
+
+beforeEach(() => void vi.stubEnv('TZ', 'Europe/Berlin'))
+afterEach(() => void vi.unstubAllEnvs())
+
+const now = Date.parse('2026-07-01T15:00:00+02:00')
+
+test.each([
+  ['14:02', '2026-07-01T12:02:00Z'],
+  ['9:02:30', '2026-07-01T07:02:30Z'],
+  ['12:02 UTC', '2026-07-01T12:02:00Z'],
+  ['2026-01-05', '2026-01-04T23:00:00Z'],
+  ['2026-01-05 14:02', '2026-01-05T13:02:00Z'],
+  ['2026-01-05T14:02:30.25Z', '2026-01-05T14:02:30.250Z'],
+  ['2026-01-05 14:02:30 -05:30', '2026-01-05T19:32:30Z'],
+  ['10m ago', '2026-07-01T12:50:00Z'],
+  ['1h30m ago', '2026-07-01T11:30:00Z'],
+  ['2 days ago', '2026-06-29T13:00:00Z'],
+])('--at %s is %s', (at, time) => {
+  expect(momentOf({ at }, now)).toEqual({ kind: 'time', timeMs: Date.parse(time) })
+})
+
+test.each(['', '14', '25:00', '2026-02-30', '2026-03-29 02:30', '10m', '3 weeks ago', '99999999d ago', '15:01'])(
+  '--at %j is a usage error',
+  (at) => {
+    expect(() => momentOf({ at }, now)).toThrow(expect.objectContaining({ exitCode: 2 }))
+  },
+)
+
+test('--revision takes a whole number, and excludes --at', () => {
+  expect(momentOf({ revision: '12' })).toEqual({ kind: 'revision', revision: 12 })
+  expect(momentOf({})).toBeUndefined()
+  for (const given of [{ revision: '0' }, { revision: '1.5' }, { revision: '1', at: '1m ago' }])
+    expect(() => momentOf(given)).toThrow(expect.objectContaining({ exitCode: 2 }))
+})
+
+test('a time is shown with its zone, in a form that --at accepts', () => {
+  expect(timeText(now)).toBe('2026-07-01 15:00:00 +02:00')
+  expect(momentOf({ at: timeText(now) }, now)).toEqual({ kind: 'time', timeMs: now })
+})
+
+test('a time stands for the last revision that is known to be earlier', () => {
+  const marks = [5, 9, 9, 20].map((revision, index) => ({ timeMs: now + index * 60_000, revision }))
+  expect(markBefore(marks, now - 1)).toBeUndefined()
+  expect(markBefore(marks, now + 90_000)).toMatchObject({ revision: 9, isExact: true })
+  const mark = markBefore(marks, now + 150_000)
+  expect(mark && markText(mark, now + 150_000)).toMatch(/is 9, which may be up to 30 s earlier$/)
+})
