@@ -104,7 +104,12 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     await kv.txn({ writes: [{ type: 'delete', ...prefixRange(bytes('e')) }] })
     await kv.txn({ writes: [put('e3')] })
     const events = (await all(kv.events(revision, revision + 1))).flat()
-    expect(events.map(({ type, key }) => `${type} ${key}`)).toEqual(['put e1', 'put e2', 'delete e1', 'delete e2'])
+    expect(events.map(({ type, key }) => `${type} ${key.toString()}`)).toEqual([
+      'put e1',
+      'put e2',
+      'delete e1',
+      'delete e2',
+    ])
     await etcd.etcdctl('compact', String(revision))
     await expect(all(kv.events(2, revision))).rejects.toMatchObject({ compacted: revision })
     await expect(kv.range({ key: bytes('e') }, { revision: 2 })).rejects.toMatchObject({ reason: 'compacted' })
