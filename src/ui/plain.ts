@@ -1,4 +1,5 @@
 import type { RunEvent } from '../engine/events.ts'
+import { brief } from './brief.ts'
 import type { Colors } from './colors.ts'
 import { diffLines, diffPrinter } from './diff.ts'
 import { asksForChanges, phraseOf } from './phrases.ts'
@@ -18,15 +19,22 @@ interface Step {
   dueMs: number
   /** The state that was printed last. */
   state?: string | undefined
+  /** Its beginning was not printed, so its states matter only if it takes long. */
+  isQuiet?: boolean
+  /** The last state that was not printed for that reason. */
+  heldState?: string | undefined
   amount?: Since & { done: number; total: number | undefined }
 }
+
+/** The key of the step that reads the hosts, which has no ID. */
+const reading = 'reading the hosts'
 
 const firstMs = 5000
 const everyMs = 10_000
 /** Hosts report their progress once a second. */
 const graceMs = 2000
 
-/** The output for logs and pipes: one line with the time for each event. */
+/** The output for logs and pipes: lines with the time. With `verbose`, each event has one. */
 export function plainRenderer(
   write: (text: string) => void,
   options: { colors: Colors; verbose: boolean; now?: () => number },
@@ -35,6 +43,7 @@ export function plainRenderer(
   const steps = new Map<string, Step>()
   const timer = setInterval(printSilentSteps, 1000).unref()
   const printDiffs = diffPrinter(colors, 200)
+  const filter = verbose ? undefined : brief()
   let command = ''
 
   function print(text: string): void {
@@ -48,6 +57,9 @@ export function plainRenderer(
     const step = steps.get(id) ?? begun()
     steps.set(id, step)
     if (done !== undefined) step.amount = { done, total, ...sinceOf(step.amount, event, now()) }
+    const isHeld = step.isQuiet === true && now() < step.begunMs + firstMs
+    step.heldState = isHeld ? (state ?? step.heldState) : undefined
+    if (isHeld) return
     const hasNewWords = state !== undefined && wordsIn(state) !== wordsIn(step.state ?? '')
     const hasChanged = state === undefined || state !== step.state
     if (!hasNewWords && !(hasChanged && now() >= step.dueMs)) return
@@ -67,12 +79,15 @@ export function plainRenderer(
     for (const step of steps.values()) {
       if (step.name === undefined || now() < step.dueMs + graceMs) continue
       step.dueMs = now() + everyMs
-      print(colors.dim(cleanLine(`${step.name}: still running after ${secondsText(now() - step.begunMs)}`)))
+      const state = step.heldState === undefined ? '' : `: ${step.heldState}`
+      print(colors.dim(cleanLine(`${step.name}: still running after ${secondsText(now() - step.begunMs)}${state}`)))
     }
   }
 
   return {
     emit(event) {
+      const { lines: earlier = [], isShown = true } = filter?.read(event) ?? {}
+      for (const line of earlier) print(cleanLine(line))
       if (event.type === 'run-begin') command = event.command
       if (event.type === 'run-end') {
         if (asksForChanges(command)) for (const line of summaryLines(event.exitCode, event.summary, colors)) print(line)
@@ -80,9 +95,12 @@ export function plainRenderer(
       }
       if (event.type === 'progress') return printProgress(event)
       if (event.type === 'task-begin') steps.set(event.id, begun(event.what))
-      if (event.type === 'change-begin') steps.set(event.id, begun(`${event.host}: ${event.what}`))
+      if (event.type === 'change-begin')
+        steps.set(event.id, { ...begun(`${event.host}: ${event.what}`), isQuiet: !isShown })
       if (event.type === 'task-end' || event.type === 'change-end') steps.delete(event.id)
-      if (event.type === 'command' && !verbose) return
+      if (event.type === 'observe-begin') steps.set(reading, begun(phraseOf(event)))
+      if (event.type === 'observe-end' || event.type === 'error') steps.delete(reading)
+      if (!isShown) return
       const phrase = phraseOf(event)
       if (phrase === undefined) return
       print(colored(event, cleanLine(phrase), colors))
@@ -98,6 +116,7 @@ export function plainRenderer(
     aside: (work) => work(),
     async close() {
       clearInterval(timer)
+      for (const line of filter?.rest() ?? []) print(cleanLine(line))
     },
   }
 }

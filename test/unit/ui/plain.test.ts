@@ -105,9 +105,7 @@ test('a step without progress is shown as running until it ends', () => {
   vi.advanceTimersByTime(20_000)
   renderer.emit({ type: 'task-end', id: 't', what: 'compare', outcome: 'done', durationMs: 20_000 })
   vi.advanceTimersByTime(60_000)
-  expect(text).toBe(
-    'compare\ncompare: still running after 7 s\ncompare: still running after 19 s\ncompare: done in 20 s\n',
-  )
+  expect(text).toBe('compare: still running after 7 s\ncompare: still running after 19 s\ncompare: done in 20 s\n')
 })
 
 test('a diff is shown below its change', () => {
@@ -135,4 +133,97 @@ test('JSON lines contain version, time and event, and secrets are redacted', () 
   const line = jsonLine(stray, new Date(nowMs))
   expect(line.endsWith('\n')).toBe(true)
   expect(JSON.parse(line)).toEqual({ v: 1, time: '2026-03-01T12:00:00.500Z', ...begin, password: '[redacted]' })
+})
+
+/** One wave in which all three hosts get each of these changes. */
+function waveOf(...kinds: { what: string; why: string }[]) {
+  const changes = kinds.flatMap((kind) =>
+    ['node1', 'node2', 'node3'].map((host) => ({ id: `${host} ${kind.what}`, host, ...kind })),
+  )
+  const ran = changes.map(({ why, ...change }, index): RunEvent[] => [
+    { type: 'change-begin', ...change, why },
+    { type: 'progress', ...change, state: 'working' },
+    { type: 'change-end', ...change, outcome: 'done', durationMs: 100 * (index + 1) },
+  ])
+  return { changes, wave: { type: 'wave', number: 1, changes } satisfies RunEvent, ran }
+}
+
+const withoutTime = (lines: string[]): string[] => lines.map((line) => line.replace(/^\S+ /, ''))
+const push = { what: 'push etcd', why: '/opt/etcd/bin/etcd missing, /opt/etcd/bin/etcdctl missing' }
+
+test('a log has one line for the same change on all hosts, and the details only with --verbose', () => {
+  const { wave, ran } = waveOf(push, { what: 'install certificates', why: 'they expire in 3 days' })
+  const events: RunEvent[] = [
+    { type: 'observe-begin', hosts: ['node1'] },
+    { type: 'observe-end', hosts: [{ host: 'node1', reached: true, durationMs: 1 }] },
+    { type: 'lock-taken', hosts: ['node1'] },
+    { type: 'stage-begin', stage: 'files' },
+    wave,
+    ...ran.flat(),
+    { type: 'stage-end', stage: 'files', outcome: 'reached' },
+    { type: 'lock-released', hosts: ['node1'] },
+  ]
+  expect(withoutTime(play(events))).toEqual([
+    'stage: files',
+    'node1, node2, node3: push etcd: done in 0.3 s',
+    'node1, node2, node3: install certificates (they expire in 3 days): done in 0.6 s',
+  ])
+  text = ''
+  const all = withoutTime(play(events, true))
+  expect(all).toHaveLength(events.length)
+  expect(all).toContain(`node2: push etcd (${push.why})`)
+})
+
+test('a reason stays if it says more than that files are missing', () => {
+  const why = '/etc/etcd has mode 777 instead of 750, /etc/etcd/tls missing'
+  const { wave, ran } = waveOf({ what: 'create directories', why })
+  expect(play([wave, ...ran.flat()]).join()).toContain(why)
+})
+
+test('after a failure, the log names only the hosts on which the change is done', () => {
+  const { wave, ran } = waveOf(push)
+  const failed: RunEvent = {
+    type: 'change-end',
+    id: 'node2 push etcd',
+    host: 'node2',
+    what: push.what,
+    outcome: 'failed',
+    durationMs: 200,
+  }
+  const end: RunEvent = { type: 'stage-end', stage: 'files', outcome: 'failed' }
+  expect(withoutTime(play([wave, ...(ran[0] ?? []), failed, ...(ran[2] ?? []), end]))).toEqual([
+    'node1: push etcd: done in 0.1 s',
+    'node2: push etcd: failed after 0.2 s',
+    'node3: push etcd: done in 0.3 s',
+    'stage failed: files',
+  ])
+})
+
+test('a change that stops a member is shown from its beginning, with its states', () => {
+  const change = { id: 'r', host: 'node1', what: 'restart' }
+  const planned = { ...change, why: 'a setting differs', takesDown: 'node1' }
+  const lines = play([
+    { type: 'wave', number: 1, changes: [planned] },
+    { type: 'change-begin', ...planned },
+    { type: 'progress', ...change, state: 'stopping' },
+    { type: 'change-end', ...change, outcome: 'done', durationMs: 900 },
+  ])
+  expect(withoutTime(lines)).toEqual([
+    'node1: restart (a setting differs), takes node1 down temporarily',
+    'node1: restart: stopping',
+    'node1: restart: done in 0.9 s',
+  ])
+})
+
+test('a log shows what a slow change or a slow reading waits for', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const renderer = plainRenderer((line) => (text += line.replace(/^\S+ /, '')), { colors: noColors, verbose: false })
+  renderer.emit({ type: 'observe-begin', hosts: ['node1'] })
+  vi.advanceTimersByTime(8000)
+  renderer.emit({ type: 'observe-end', hosts: [] })
+  const { wave, ran } = waveOf(push)
+  for (const event of [wave, ...(ran[0] ?? []).slice(0, 2)]) renderer.emit(event)
+  vi.advanceTimersByTime(8000)
+  expect(text).toBe('reading node1: still running after 7 s\nnode1: push etcd: still running after 7 s: working\n')
 })
