@@ -1,5 +1,7 @@
 import { defineConfig } from 'vitest/config'
 
+import { needingLinux } from './test/needs-linux.ts'
+
 const alias = { 'etcd-deploy': new URL('./src/index.ts', import.meta.url).pathname }
 const setupFiles = 'test/with-features.ts'
 
@@ -14,6 +16,7 @@ export default defineConfig({
           name: 'unit',
           setupFiles: [setupFiles, 'test/seed-properties.ts'],
           include: ['test/unit/**/*.test.ts'],
+          exclude: process.platform === 'linux' ? [] : needingLinux(),
           testTimeout: 30_000,
         },
       },

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -6,7 +6,9 @@ import { join } from 'node:path'
 export default function setup(): () => void {
   // Node keeps the compiled code of the program there. Without it, the first commands of each run would compile it again.
   process.env['NODE_COMPILE_CACHE'] ??= join(tmpdir(), 'node-compile-cache')
-  const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-tests-'))
+  // On macOS, the usual directory is behind a link, and its name leaves no room for those of sockets.
+  const parent = realpathSync(process.platform === 'darwin' ? '/tmp' : tmpdir())
+  const folder = mkdtempSync(join(parent, 'etcd-deploy-tests-'))
   process.env['TMPDIR'] = folder
   return () => rmSync(folder, { recursive: true, force: true })
 }

@@ -15,6 +15,8 @@ function problemBelow(path: string, root: string): ErrorFacts | undefined {
   const problem = problemOf(path, root)
   if (problem) return problem
   for (const entry of unlessGone(() => readdirSync(path), 'ENOENT', 'ENOTDIR') ?? []) {
+    // The Finder of macOS leaves this file, open to all, in each directory that it shows. It has no key in it.
+    if (entry === '.DS_Store') continue
     const below = problemBelow(join(path, entry), root)
     if (below) return below
   }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
-import { DeployError } from '../base/errors.ts'
+import { basename, dirname, join } from 'node:path'
+import { DeployError, usageError } from '../base/errors.ts'
 import { Secret } from '../base/secret.ts'
 
 /** File contents, by their paths in the directory. */
@@ -25,6 +25,8 @@ export async function publish(parent: string, name: string, files: Files): Promi
     return 'published'
   } catch (cause) {
     await rm(temporary, { recursive: true, force: true })
+    const isOpening = (cause as NodeJS.ErrnoException).syscall === 'open'
+    if (isOpening && hasCode(cause, 'EEXIST')) throw sameFile(parent, cause)
     // rename(2) replaces only an empty directory.
     if (hasCode(cause, 'ENOTEMPTY') || hasCode(cause, 'EEXIST')) return 'taken'
     throw cannotWrite(join(parent, name), cause)
@@ -68,6 +70,14 @@ function cannotWrite(path: string, cause: unknown): DeployError {
     answered: cause instanceof Error ? cause.message : String(cause),
     cause,
   })
+}
+
+/** The directory is new, so the file can exist only under another spelling of its name. */
+function sameFile(parent: string, cause: unknown): DeployError {
+  return usageError(
+    `two names differ only in upper and lower case, which the file system of ${parent} ignores: ${basename((cause as NodeJS.ErrnoException).path ?? '')}`,
+    'rename one of them in tls.clients of the inventory',
+  )
 }
 
 async function removeAbandoned(parent: string): Promise<void> {

@@ -1,10 +1,9 @@
-import { resolve } from 'node:path'
 import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
 import type { RunEvent } from '../../engine/events.ts'
 import { examineInventory, refusal } from '../../inventory/resolve.ts'
 import { nameProblem } from '../../inventory/names.ts'
 import { answersOf, type InitOptions } from '../../session/inventory/answers.ts'
-import { checkPlace, createInventory } from '../../session/inventory/create.ts'
+import { createInventory, newInventoryPath } from '../../session/inventory/create.ts'
 import { onInterrupt } from '../../session/interrupt.ts'
 import { givenFlags } from '../../session/options.ts'
 import { toExitCode } from '../../session/print-error.ts'
@@ -38,8 +37,7 @@ export interface InspectOptions extends Pick<
 /** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
 export function inspect(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
-    const file = resolve(options.output ?? 'inventory.ts')
-    await checkPlace(file)
+    const file = await newInventoryPath(options.output)
     const interruption = new AbortController()
     const stopListening = onInterrupt(interruption)
     const { signal } = interruption

@@ -8,7 +8,11 @@ ssh=$!
 ( read -r _ <&3; kill "$ssh"; sleep 3; kill -s KILL "$ssh" ) >/dev/null 2>&1 &
 watcher=$!
 exec 3<&-
-wait "$ssh"
-kill "$watcher" 2>/dev/null
+# The sh of macOS reports each job that a signal has ended, and that would read like a message of ssh.
+{
+  wait "$ssh"
+  kill "$watcher"
+  wait "$watcher"
+} 2>/dev/null
 cat "$log" 2>/dev/null
 rm -rf -- "$folder"

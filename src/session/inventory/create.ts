@@ -1,12 +1,16 @@
-import { lstat, stat, writeFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { lstat, realpath, stat, writeFile } from 'node:fs/promises'
+import { basename, dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { DeployError, usageError } from '../../base/errors.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { tryInventory } from '../../inventory/trial.ts'
 
-/** Refuses a name that is no inventory, and never overwrites a file. */
-export async function checkPlace(file: string): Promise<void> {
+/**
+ * Refuses a name that is no inventory, and never overwrites a file. Returns the path without links, such as /tmp on macOS: the relative
+ * paths in an inventory start at its real directory.
+ */
+export async function newInventoryPath(given = 'inventory.ts'): Promise<string> {
+  const file = resolve(given)
   if (!/\.m?[jt]s$/.test(file))
     throw usageError(`${file} has no valid name for an inventory`, 'call it inventory.ts, or another name with .ts')
   if ((await lstat(file).catch(() => undefined)) !== undefined)
@@ -14,6 +18,7 @@ export async function checkPlace(file: string): Promise<void> {
   const folder = await stat(dirname(file)).catch(() => undefined)
   if (folder?.isDirectory() !== true)
     throw usageError(`the directory ${dirname(file)} does not exist`, 'create it first')
+  return join(await realpath(dirname(file)), basename(file))
 }
 
 /** Reads the text back from a temporary file first, and writes it only if it describes this cluster. */

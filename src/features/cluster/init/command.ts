@@ -1,10 +1,10 @@
-import { basename, dirname, resolve } from 'node:path'
+import { basename, dirname } from 'node:path'
 
 import { combineErrors, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { examineInventory, refusal } from '../../../inventory/resolve.ts'
 import { sourceText } from '../../../inventory/source/print.ts'
-import { checkPlace, createInventory } from '../../../session/inventory/create.ts'
+import { createInventory, newInventoryPath } from '../../../session/inventory/create.ts'
 import { createAsk } from '../../../ui/ask.ts'
 import { cleanLine } from '../../../ui/text.ts'
 import { toExitCode } from '../../../session/print-error.ts'
@@ -21,8 +21,7 @@ import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
 /** Creates an inventory from flags and answers, after testing its hosts and reading it back. */
 export function init(options: InitOptions, version: string): Promise<ExitCode> {
   return toExitCode(options, async () => {
-    const file = resolve(options.inventory ?? 'inventory.ts')
-    await checkPlace(file)
+    const file = await newInventoryPath(options.inventory)
     const interruption = new AbortController()
     const stopListening = onInterrupt(interruption)
     const { signal } = interruption
