@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url'
 
 import { build, type Plugin } from 'rolldown'
 
+import { sbomOfBundle } from './sbom.ts'
 import { thirdPartyLicenses } from './third-party-licenses.ts'
 import { shellFile } from '../src/base/shell-file.ts'
 
@@ -53,7 +54,7 @@ await build({
   input: { main: 'src/cli/main.ts', index: 'src/index.ts', 'snapshot-worker': 'src/etcd/snapshot/worker.ts' },
   platform: 'node',
   logLevel: 'warn',
-  plugins: [shellFiles, withoutParts, featureApis, thirdPartyLicenses('licenses.txt')],
+  plugins: [shellFiles, withoutParts, featureApis, thirdPartyLicenses('licenses.txt'), sbomOfBundle('sbom.cdx.json')],
   // ssh2 reads it when it is loaded
   transform: { define: { __dirname: 'import.meta.dirname' } },
   resolve: { alias: { 'etcd-deploy': resolve(import.meta.dirname, '../src/index.ts') } },

@@ -1,20 +1,22 @@
 import { createHash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import { programNow } from '../test/gate/where-run.ts'
 import { mustRun, run } from '../test/lab/process.ts'
 import { architectures, type Architecture } from './architectures.ts'
-import { downloadNode } from './node-runtime.ts'
+import { downloadNode, nodeComponent } from './node-runtime.ts'
+import { npmComponent, sbomText, type Component } from './sbom.ts'
 import { packForSystem, type Described } from './system-package.ts'
-import { writeTree } from './tree.ts'
+import { typePackages, writeTree } from './tree.ts'
 
-// Writes all packages to packages/, for machines without Node.js.
+// Writes all files of a release to packages/: the npm package, and those for machines without Node.js.
 const repository = join(import.meta.dirname, '..')
 const about = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')) as Described
 const packages = join(repository, 'packages')
 const work = mkdtempSync(join(tmpdir(), 'etcd-deploy-package-'))
+const npmPackage = join(packages, `${about.name}-${about.version}.tgz`)
 try {
   if ((await run('go', ['version'])).code !== 0) throw new Error('Go is missing; it packs the .deb and the .rpm')
   // Equal sources become equal packages.
@@ -22,8 +24,9 @@ try {
   rmSync(packages, { recursive: true, force: true })
   mkdirSync(packages)
   console.log('build')
-  await mustRun('npm', ['pack', '--pack-destination', work], { cwd: repository })
+  await mustRun('npm', ['pack', '--pack-destination', packages], { cwd: repository })
   for (const architecture of Object.keys(architectures) as Architecture[]) await packAll(architecture, time)
+  writeSboms()
   const sums = readdirSync(packages).map((file) => `${sha256(join(packages, file))}  ${file}\n`)
   writeFileSync(join(packages, 'SHA256SUMS'), sums.join(''))
   // The tests skip packages of an older program.
@@ -36,7 +39,6 @@ try {
 async function packAll(architecture: Architecture, time: string): Promise<void> {
   const name = `${about.name}-${about.version}-linux-${architecture}`
   const tree = join(work, name)
-  const npmPackage = join(work, `${about.name}-${about.version}.tgz`)
   console.log(`${architecture}: tar.gz`)
   await writeTree(tree, { architecture, npmPackage, node: await downloadNode(architecture, work) })
   // The umask of this user may close files to all others.
@@ -48,6 +50,16 @@ async function packAll(architecture: Architecture, time: string): Promise<void> 
     console.log(`${architecture}: ${format}`)
     await packForSystem(format, { tree, architecture, about, time: Number(time), folder: packages })
   }
+}
+
+/** One for the npm package, and one for all packages with Node.js. */
+function writeSboms(): void {
+  const name = join(packages, `${about.name}-${about.version}`)
+  const ofBundle = join(repository, 'dist/bundle/sbom.cdx.json')
+  copyFileSync(ofBundle, `${name}.cdx.json`)
+  const { components } = JSON.parse(readFileSync(ofBundle, 'utf8')) as { components: Component[] }
+  const types = typePackages.map((each) => npmComponent(join(repository, 'node_modules', each)))
+  writeFileSync(`${name}-linux.cdx.json`, sbomText([...components, ...types, nodeComponent]))
 }
 
 function sha256(file: string): string {

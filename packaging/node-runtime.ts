@@ -3,12 +3,21 @@ import { join } from 'node:path'
 
 import { mustRun } from '../test/lab/process.ts'
 import type { Architecture } from './architectures.ts'
+import type { Component } from './sbom.ts'
 
 /** The Node.js in the packages. For a newer one, set its version, and take the checksums from the error message. */
 const version = '24.24.0'
 const checksums: Record<Architecture, string> = {
   x64: 'sha512-xYN4A7XAcYxmqIBttSk7fqc+bJzsZoID7vOkRt0Q15P21Sjc9NdoOQWk94YYs8LQNaCUhN7P0Kz0quC7Q6+/TA==',
   arm64: 'sha512-pxQg6NSyNSbDkc/kp1M+AiVWL5piml+GwA7qVlho/cwdJ/7EHbxWGlyM4rnaDtsSN6opRIRQb3mt0tzoslDotQ==',
+}
+
+export const nodeComponent: Component = {
+  type: 'application',
+  name: 'node',
+  version,
+  purl: `pkg:generic/node@${version}`,
+  licenses: [{ expression: 'MIT' }],
 }
 
 /** Downloads Node.js for an architecture, and returns the directory with `bin/node` and `LICENSE`. */

@@ -1,5 +1,6 @@
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 
 import { mustRun } from '../test/lab/process.ts'
 import { architectures, type Architecture } from './architectures.ts'
@@ -22,7 +23,7 @@ export interface SystemPackage {
   time: number
 }
 
-/** Packs a directory tree as .deb or .rpm, which installs it as /usr/lib/etcd-deploy, with the command on the PATH and its completions. */
+/** Packs a directory tree as .deb or .rpm, which installs it as /usr/lib/etcd-deploy, with the command on the PATH, its completions and its man pages. */
 export async function packForSystem(
   format: 'deb' | 'rpm',
   { folder, ...parts }: SystemPackage & { folder: string },
@@ -31,6 +32,10 @@ export async function packForSystem(
     const program = join(parts.tree, 'bin/etcd-deploy.js')
     writeFileSync(`${parts.tree}.${shell}`, await mustRun(process.execPath, [program, 'completion', shell]))
   }
+  const pages = join(parts.tree, 'dist/man/man1')
+  mkdirSync(`${parts.tree}.man`, { recursive: true })
+  for (const page of readdirSync(pages))
+    writeFileSync(join(`${parts.tree}.man`, `${page}.gz`), gzipSync(readFileSync(join(pages, page))))
   // JSON is YAML.
   const file = `${parts.tree}.${format}.yaml`
   writeFileSync(file, JSON.stringify(nfpmConfig(format, parts)))
@@ -59,6 +64,7 @@ export function nfpmConfig(format: 'deb' | 'rpm', { tree, architecture, about, t
     contents: [
       { src: tree, dst: home, type: 'tree' },
       { src: `${home}/bin/${about.name}`, dst: `/usr/bin/${about.name}`, type: 'symlink' },
+      { src: `${tree}.man/*.gz`, dst: '/usr/share/man/man1/', file_info: { mode: 0o644 } },
       completion('bash', 'bash-completion/completions/etcd-deploy'),
       completion('zsh', `zsh/${format === 'deb' ? 'vendor-completions' : 'site-functions'}/_etcd-deploy`),
       completion('fish', 'fish/vendor_completions.d/etcd-deploy.fish'),

@@ -1,22 +1,25 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import type { Plugin } from 'rolldown'
+import type { OutputBundle, Plugin } from 'rolldown'
 
 /** Writes the licences of all packages in the bundle to one file beside it: almost every licence demands that its text is passed on. */
 export function thirdPartyLicenses(fileName: string): Plugin {
   return {
     name: 'third-party licences',
     generateBundle(_, bundle) {
-      const modules = Object.values(bundle).flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []))
-      const packages = new Set(modules.flatMap((id) => packageDirectory(id) ?? []))
-      const source = [...packages]
-        .toSorted()
+      const source = bundledPackages(bundle)
         .map(licenseText)
         .join(`\n${'-'.repeat(80)}\n\n`)
       this.emitFile({ type: 'asset', fileName, source })
     },
   }
+}
+
+/** Returns the directories of all packages that have code in the bundle. */
+export function bundledPackages(bundle: OutputBundle): string[] {
+  const modules = Object.values(bundle).flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []))
+  return [...new Set(modules.flatMap((id) => packageDirectory(id) ?? []))].toSorted()
 }
 
 /** Returns the directory of the package that contains this module, or undefined for a module of this repository. */

@@ -1,10 +1,13 @@
-import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { mustRun } from '../test/lab/process.ts'
 import { architectures, type Architecture } from './architectures.ts'
 
 const repository = join(import.meta.dirname, '..')
+
+/** Inventories import `node:fs` and read `process.env`, and an editor needs the types of both. */
+export const typePackages = ['@types/node', 'undici-types']
 
 export interface TreeParts {
   architecture: Architecture
@@ -19,9 +22,10 @@ export async function writeTree(target: string, { architecture, npmPackage, node
   mkdirSync(join(target, 'node/bin'), { recursive: true })
   await mustRun('tar', ['-xzf', npmPackage, '-C', target, '--strip-components=1'])
   for (const file of ['bin/node', 'LICENSE']) cpSync(join(node, file), join(target, 'node', file))
-  // Inventories import `node:fs` and read `process.env`, and an editor needs the types of both.
-  for (const name of ['@types/node', 'undici-types'])
+  for (const name of typePackages)
     cpSync(join(repository, 'node_modules', name), join(target, 'node_modules', name), { recursive: true })
+  // man looks beside each directory of the PATH.
+  symlinkSync('dist/man', join(target, 'man'))
   writeLauncher(target, architecture)
 }
 

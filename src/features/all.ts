@@ -15,7 +15,7 @@ import { space } from './space/feature.ts'
 import { status } from './status/feature.ts'
 import { upgrade } from './upgrade/feature.ts'
 
-/** The only list of the features. `--help` shows their commands in this order. */
+/** The only list of the features. */
 export const allFeatures: readonly Feature[] = [
   cluster,
   status,

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { Component } from '../../../packaging/sbom.ts'
 
 const run = promisify(execFile)
 const repository = fileURLToPath(new URL('../../..', import.meta.url))
@@ -49,6 +50,20 @@ test('the chunk that every command loads, also --help, has no other package than
 test('no chunk uses __dirname, which only CommonJS modules have', () => {
   const files = globSync('dist/bundle/**/*.js', { cwd: installed })
   expect(files.filter((file) => /\b__dirname\b/.test(readFileSync(join(installed, file), 'utf8')))).toEqual([])
+})
+
+test('the SBOM lists the same packages as the licences, with their versions', () => {
+  const read = (file: string): string => readFileSync(join(installed, 'dist/bundle', file), 'utf8')
+  const { serialNumber, components } = JSON.parse(read('sbom.cdx.json')) as {
+    serialNumber: string
+    components: Component[]
+  }
+  const licensed = read('licenses.txt')
+    .split(`\n${'-'.repeat(80)}\n\n`)
+    .flatMap((part) => /^\S+ \d+\.\d+\.\d+\S*(?=\n)/.exec(part) ?? [])
+  expect(new Set(components.map(({ name, version }) => `${name} ${version}`))).toEqual(new Set(licensed))
+  expect(components.map(({ purl }) => purl)).toContainEqual(expect.stringMatching(/^pkg:npm\/%40peculiar\/x509@\d/))
+  expect(serialNumber).toMatch(/^urn:uuid:[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)
 })
 
 test('the licences of the dependencies are beside the bundle', () => {

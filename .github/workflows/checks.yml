@@ -1,0 +1,54 @@
+name: Checks
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: '17 2 * * 1'
+  workflow_call:
+    inputs:
+      full:
+        description: Also run all other integration tests
+        type: boolean
+        default: false
+
+permissions:
+  contents: read
+
+jobs:
+  linux:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # Some tests compare with earlier commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: Install what the tests of a local sshd and of wrong clocks need
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends openssh-server libfaketime
+      - run: npm test
+      - if: inputs.full || github.event_name == 'schedule'
+        run: npm run test:full -- --rest
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: Use OpenSSL 3, with which the tests compare certificates
+        run: brew install openssl@3 && echo "$(brew --prefix openssl@3)/bin" >>"$GITHUB_PATH"
+      - run: npm ci
+      - run: npm run test:unit
+      - name: Install the npm package
+        run: npm pack && npm install -g ./etcd-deploy-*.tgz && etcd-deploy --help

@@ -1,0 +1,8 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { program } from '../../src/cli/program.ts'
+import { referenceOf } from './commands.ts'
+import { markdownOf } from './markdown.ts'
+
+writeFileSync(join(import.meta.dirname, '../../docs/commands.md'), markdownOf(referenceOf(program('', () => {}))))

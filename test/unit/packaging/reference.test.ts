@@ -1,0 +1,37 @@
+import { Command } from '@commander-js/extra-typings'
+import { expect, test } from 'vitest'
+import { referenceOf } from '../../../packaging/reference/commands.ts'
+import { manPagesOf } from '../../../packaging/reference/man.ts'
+import { markdownOf } from '../../../packaging/reference/markdown.ts'
+import { program } from '../../../src/cli/program.ts'
+import { callable } from '../../../src/cli/unknown-command.ts'
+import { helped, wholeName } from '../../../src/session/command-options.ts'
+
+const root = program('1.2.3', () => {})
+const reference = referenceOf(root)
+const sections = markdownOf(reference).split(/^### /m)
+const manPages = manPagesOf(reference, '1.2.3')
+
+test.each(callable(root).map((command) => [wholeName(command), command] as const))(
+  '%s is in the reference and in a man page, with all its options',
+  (whole, command) => {
+    const [, ...words] = whole.split(' ')
+    const section = sections.find((text) => text.startsWith(`${words.join(' ')}\n`))
+    const manPage = manPages.get(`etcd-deploy-${words[0]}.1`)?.replaceAll('\\-', '-')
+    for (const text of [section, manPage]) {
+      expect(text).toContain(whole)
+      for (const { long = '', hidden } of command.options) if (!hidden) expect(text).toContain(long)
+    }
+  },
+)
+
+test('signs in help texts stay text', () => {
+  const odd = new Command('etcd-deploy')
+  helped(odd.command('odd'), ["odd --as 'a\\b'"]).description('.hidden <b> *…*').option('--as <a|b>', 'a | b')
+  const markdown = markdownOf(referenceOf(odd))
+  expect(markdown).toContain('.hidden \\<b> \\*…\\*')
+  expect(markdown).toContain('| `--as <a\\|b>` | a \\| b |')
+  const lines = manPagesOf(referenceOf(odd), '1').get('etcd-deploy-odd.1')?.split('\n')
+  expect(lines).toContain('\\&.hidden <b> *\\[u2026]*')
+  expect(lines).toContain('etcd\\-deploy odd \\-\\-as \\(aqa\\eb\\(aq')
+})
