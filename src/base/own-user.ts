@@ -9,3 +9,8 @@ export function ownUser(): { username: string; uid: number; homedir: string } {
     return { username: process.env['USER'] ?? String(uid), uid, homedir: homedir() }
   }
 }
+
+/** The person behind this run, for records: not the account of a CI runner, and not root after sudo. */
+export function administrator(env: NodeJS.ProcessEnv = process.env): string {
+  return env['GITHUB_ACTOR'] || env['GITLAB_USER_LOGIN'] || env['SUDO_USER'] || ownUser().username
+}

@@ -5,6 +5,7 @@ import type { CertificatesJson } from '../features/certificates/certs/list-json.
 import type { CheckJson } from '../features/check/model.ts'
 import type { EndpointsJson } from '../features/clients/endpoints/command.ts'
 import type { InitJson } from '../features/cluster/init/command.ts'
+import type { HistoryJson } from '../features/history/command.ts'
 import type { MembersJson } from '../features/members/list.ts'
 import type { SavedSnapshotJson } from '../features/backups/snapshot/save.ts'
 import type { SnapshotStatusJson } from '../features/backups/snapshot/status.ts'
@@ -51,6 +52,8 @@ export interface JsonOutput {
   'exec-rolling': HostLine | EventLine
   /** A line of `space`; `space --reclaim` prints events. */
   space: SpaceJson | ErrorLine
+  /** A line of `history`. */
+  history: HistoryJson | ErrorLine
   /** A line of `logs`. */
   logs: HostLine | ErrorLine | WarningLine
 }

@@ -8,6 +8,7 @@ import { check } from './check/feature.ts'
 import { clients } from './clients/feature.ts'
 import { cluster } from './cluster/feature.ts'
 import { exec } from './exec/feature.ts'
+import { history } from './history/feature.ts'
 import { members } from './members/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { recovery } from './recovery/feature.ts'
@@ -30,6 +31,7 @@ export const allFeatures: readonly Feature[] = [
   space,
   check,
   monitoring,
+  history,
   exec,
   adoption,
 ]

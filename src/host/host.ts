@@ -128,6 +128,16 @@ export interface Fence {
   token: string
   /** Describes the holder to other users, such as `ana@laptop, up, since 12:04`. */
   holder: string
+  log?: LockLog | undefined
+}
+
+/** A file on each host, to which the process that holds the lock appends lines. This costs no round trip, and never fails a run. */
+export interface LockLog {
+  path: string
+  /** Called when the lock of a host is taken. Returns a function that is called just before the release, also of a lost lock. */
+  open(host: string, append: (line: string) => void): (isHeld: boolean) => void
+  /** Called before each script that runs under the lock. */
+  onChange(): void
 }
 
 export type LockOptions = Pick<RunOptions, 'what' | 'signal' | 'timeoutMs'>

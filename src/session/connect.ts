@@ -116,6 +116,7 @@ const shortTimeoutsMs: Partial<Record<string, number>> = {
   status: 5000,
   exec: 5000,
   logs: 5000,
+  history: 5000,
   space: 5000,
   'certs list': 5000,
   'member list': 5000,

@@ -10,6 +10,9 @@ import type { Cluster } from '../inventory/model.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { ObservedState } from '../observe/state.ts'
 import type { BeforeChange } from './snapshot/before-change.ts'
+import type { ExitCode } from '../base/errors.ts'
+import type { Emit } from '../engine/events.ts'
+import type { LockLog } from '../host/host.ts'
 import type { Session } from './session.ts'
 
 /** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
@@ -24,12 +27,20 @@ export interface Feature {
   advice?(session: Session): Promise<Problem[]>
   /** Secures the data before an operation with `--use-backup`. Throws if it cannot. */
   insteadOfSnapshot?: (before: BeforeChange, observed: ObservedState) => Promise<void>
+  /** Loads its record of a command that may change the cluster. */
+  recordRun?(run: Pick<Session, 'cluster' | 'connections'> & { command: string; id: string }): Promise<RunRecorder>
   /** Loads its sections of `status`. They appear in the order of the features. */
   status?(): Promise<readonly StatusSection[]>
   /** Loads its work on other machines. Returns undefined if this cluster needs none. */
   afterRun?(cluster: Cluster): Promise<AfterRun | undefined>
   /** Loads its work on what etcd stores itself. Returns undefined if this cluster needs none. */
   insideEtcd?(cluster: Cluster): Promise<InsideEtcd | undefined>
+}
+
+export interface RunRecorder extends LockLog {
+  emit: Emit
+  /** Never throws. */
+  end(code: ExitCode): Promise<void>
 }
 
 export interface OperationKind extends OperationTraits {

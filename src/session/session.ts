@@ -17,6 +17,7 @@ import { asksForChanges } from '../ui/phrases.ts'
 import { chooseRenderer, openRenderer, silentUntilChange } from '../ui/renderer.ts'
 import { openRunLog, type RunLog } from '../ui/run-log.ts'
 import { closeAll, connectToLiving, reconnecting, unreachable } from './connect.ts'
+import { features, type RunRecorder } from './feature.ts'
 import { onInterrupt } from './interrupt.ts'
 import { isUnfinished, liveRun } from './live-run.ts'
 import { narrowed } from './inventory/find-node.ts'
@@ -112,6 +113,7 @@ export async function withSession(
   const ask = createAsk({ given: givenFlags(options), signal, aside: renderer.aside })
   let connections = new Map<string, Connection>()
   let log: RunLog | undefined
+  let recorder: RunRecorder | undefined
   let code: ExitCode
   let failure: { error: unknown } | undefined
   try {
@@ -130,7 +132,11 @@ export async function withSession(
     const living = await connectToLiving(cluster, await reachAlso?.({ cluster, state }), connecting)
     connections = living.connections
     const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
-    const fence = { dir: layoutOf(cluster).lockDir, token: randomBytes(16).toString('hex'), holder }
+    const token = randomBytes(16).toString('hex')
+    const recording = asksForChanges(command) ? features().find((each) => 'recordRun' in each) : undefined
+    recorder = await recording?.recordRun?.({ cluster, connections, command, id: token })
+    if (recorder !== undefined) events.push(recorder.emit)
+    const fence = { dir: layoutOf(cluster).lockDir, token, holder, log: recorder }
     const session = { cluster, state, connections, emit, ask, reveal, signal, fence, on, answer, ...progress }
     code = await work(session, reconnecting(cluster, connections, connecting), living.all).catch(
       async (error: unknown) => {
@@ -140,8 +146,9 @@ export async function withSession(
   } catch (error) {
     failure = { error: signal.aborted ? signal.reason : await withLines(error) }
     code = exitCodeOf(failure.error)
-    emit({ type: 'error', error: errorJson(failure.error) })
   }
+  await recorder?.end(code)
+  if (failure !== undefined) emit({ type: 'error', error: errorJson(failure.error) })
   const logProblem = log?.problem()
   if (failure === undefined && logProblem !== undefined)
     emit({ type: 'warning', message: `could not write the log of this run: ${logProblem}` })

@@ -6,6 +6,7 @@ export function asksForChanges(command: string): boolean {
   return ![
     'status',
     'plan',
+    'history',
     'space',
     'snapshot save',
     'check',

@@ -9,6 +9,7 @@ export const exempt: Readonly<Record<string, string>> = {
   endpoints: looks,
   completion: looks,
   logs: looks,
+  history: looks,
   'member list': looks,
   'certs list': looks,
   'auth list': looks,

@@ -61,6 +61,7 @@ test('commands that look at the cluster name every member', async () => {
   }
   for (const [command, output] of Object.entries(outputs))
     for (const host of hosts) expect(output, command).toContain(host)
+  expect(await run('history')).toMatch(/ done +\S+ +up\n.* done +\S+ +tls enable --no-pause --no-snapshot\n$/)
   await run('monitoring', ['--out', 'monitoring'])
   expect(globSync('monitoring/*', { cwd: site.folder })).not.toEqual([])
 })

@@ -19,7 +19,7 @@ export function composeLock(fence: Fence, blocks: string): string {
     `ed_lock ${quote(fence.dir)} ${quote(fence.token)} ${quote(holder)}`,
     // Close descriptor 8, because a child process that outlives this one must not keep the lock
     `{ ${blocks}\n ed_done; } 8>&- 3<&- &`,
-    'ed_hold',
+    `ed_hold ${quote(fence.log?.path ?? '')}`,
   ].join('\n')
 }
 

@@ -71,11 +71,21 @@ ed_lock() { # folder, token, holder
   ed_mark locked
 }
 
-ed_hold() {
+# Appends the next line from the controller to the log, and drops the older half of a long log.
+ed_log() { # log
+  # shellcheck disable=SC2016 # For the inner shell
+  ed_line=$(timeout 5 sh -c 'IFS= read -r line && printf %s "$line"') || return 0
+  [ -d "${1%/*}" ] || mkdir -p -- "${1%/*}"
+  printf '%s\n' "$ed_line" >>"$1"
+  [ -z "$(sed -n 2000p "$1")" ] || { tail -n 1000 "$1" >"$1.new" && mv -f "$1.new" "$1"; } || rm -f "$1.new"
+}
+
+ed_hold() { # log
   exec 9<&-
   while :; do
     case $(timeout SILENCE head -c 1 <&3 8>&-) in
       .) ;;
+      +) (ed_log "$1") <&3 2>/dev/null 8>&- ;;
       *) exit 0 ;;
     esac
   done

@@ -59,11 +59,15 @@ export async function takeLock(
     const result = { blocks: output.results, stderr: heard.stderr(), durationMs: performance.now() - startedMs }
     const { promise: lost, resolve: lose } = Promise.withResolvers<Error>()
     let released = false
+    let hasEnded = false
     void heard.ended.then((ending) => {
+      hasEnded = true
       clearInterval(keepAlive)
       if (!released) lose(holderGone({ ...attempt, what: 'hold the lock' }, ending, heard.stderr()))
     })
+    const closeLog = fence.log?.open(shell.host, (line) => void heard.send(Buffer.from(`+${line}\n`)))
     const release = async (): Promise<void> => {
+      if (!released) closeLog?.(!hasEnded && !options.signal.aborted)
       released = true
       clearInterval(keepAlive)
       await endHolder(heard)
@@ -80,7 +84,7 @@ function startKeepAlive(heard: Talk): NodeJS.Timeout {
 
 /** Ends the process that holds the lock, and waits for its end, so that the lock is free afterwards. */
 async function endHolder(heard: Talk): Promise<void> {
-  // Any byte other than a keep-alive ends the process
+  // Any byte other than a keep-alive or the start of a line of the log ends the process
   void heard.send(Buffer.from('q'))
   const patience = new AbortController()
   await Promise.race([heard.ended, sleep(releaseTimeoutMs, undefined, { signal: patience.signal }).catch(() => {})])

@@ -22,6 +22,7 @@ export async function runBlocks(shell: Shell, blocks: readonly Script[], options
   let sent = 0
   const onSent = (bytes: number): void => options.onUpload?.((sent += bytes), total)
   const guard = options.fence === undefined ? '' : composeGuard(options.fence)
+  options.fence?.log?.onChange()
   const hasFiles = options.input !== undefined || blocks.some(({ files = [] }) => files.length > 0)
   const carries = options.stdoutTo === undefined ? hasFiles && 'files' : 'output'
   const beside = (shell.usesSudo && carries) || undefined

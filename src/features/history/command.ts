@@ -1,0 +1,75 @@
+import { combineErrors, DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { shellFile } from '../../base/shell-file.ts'
+import { hostOf } from '../../engine/observe.ts'
+import { runScript } from '../../engine/run-script.ts'
+import { scriptFailure } from '../../engine/script-failure.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { contextOf, withSession, type Session } from '../../session/session.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { table } from '../../ui/table.ts'
+import { historyPath, type HistoryEntry } from './entry.ts'
+import { mergeHistories } from './merge.ts'
+
+/** The output of `history --json`. */
+export interface HistoryJson {
+  v: 1
+  type: 'history'
+  /** The oldest first. */
+  entries: HistoryEntry[]
+  /** The hosts whose history could not be read. */
+  unread: string[]
+}
+
+export function history(options: CommonOptions & { last: number }): Promise<ExitCode> {
+  return withSession({ command: 'history', stdout: 'answer' }, options, async (session) => {
+    const { outputs, failures } = await readHistories(session)
+    if (outputs.length === 0) throw combineErrors([...failures.values()], 'the history could not be read on any host')
+    for (const [host, { message }] of failures)
+      session.emit({ type: 'warning', host, message: `its history is left out: ${message}` })
+    const entries = mergeHistories(outputs).slice(-options.last)
+    const output: HistoryJson = { v: 1, type: 'history', entries, unread: [...failures.keys()].toSorted() }
+    session.answer(`${options.json === true ? JSON.stringify(output) : await historyText(entries)}\n`)
+    return exitCode.done
+  })
+}
+
+async function readHistories(session: Session): Promise<{ outputs: string[]; failures: Map<string, DeployError> }> {
+  const { cluster, connections, fence, signal, timeoutMs } = { ...session, ...contextOf(session) }
+  const script = { text: readHistory, args: [historyPath(cluster), fence.dir] }
+  const what = 'read the history'
+  const failures = new Map<string, DeployError>()
+  const read = cluster.nodes.map(async ({ name }) => {
+    try {
+      const result = await runScript(hostOf(connections, name), script, { what, signal, timeoutMs: timeoutMs(name) })
+      if (result.code !== 0) throw new DeployError(scriptFailure(name, what, result))
+      return [result.stdout]
+    } catch (error) {
+      if (signal.aborted || !(error instanceof DeployError)) throw error
+      failures.set(name, error)
+      return []
+    }
+  })
+  return { outputs: (await Promise.all(read)).flat(), failures }
+}
+
+async function historyText(entries: readonly HistoryEntry[]): Promise<string> {
+  if (entries.length === 0) return 'The hosts have recorded no change yet.'
+  const colors = await colorsOf('stdout')
+  const styles = { paused: colors.yellow, running: colors.yellow, failed: colors.red, interrupted: colors.red }
+  const columns = ['TIME (UTC)', 'ADMINISTRATOR', 'CONTROLLER', 'RESULT', 'VERSION', 'COMMAND']
+  const rows = entries.map(({ time, administrator, controller, result, version, command }) => [
+    time.slice(0, 19).replace('T', ' '),
+    administrator,
+    controller,
+    result === 'done' ? result : { text: result, style: styles[result] },
+    version,
+    command,
+  ])
+  return table(
+    columns.map((title) => ({ title })),
+    rows,
+    { colors },
+  )
+}
+
+const readHistory = shellFile(import.meta.url, './read-history.sh')

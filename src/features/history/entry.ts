@@ -1,0 +1,31 @@
+import type { Cluster } from '../../inventory/model.ts'
+
+/** One command that has changed the cluster. */
+export interface HistoryEntry {
+  /** When the command began, by the clock of its controller, RFC 3339. */
+  time: string
+  administrator: string
+  controller: string
+  command: string
+  /** `interrupted`: by Ctrl-C, or the controller or its connection was lost. */
+  result: 'done' | 'paused' | 'failed' | 'interrupted' | 'running'
+  /** The version of etcd-deploy. */
+  version: string
+}
+
+/** A line of the file, as JSON. A run writes a line when it begins to change hosts, and one for each later result. */
+export interface HistoryLine extends HistoryEntry {
+  /** The start of the token with which the run holds the lock. */
+  run: string
+  /** Of the lines of a run, the one with the highest number counts. */
+  number: number
+}
+
+/** Among the logs, because `down` removes the other files of the cluster, and the history must show who ran it. */
+export function historyPath({ service }: Pick<Cluster, 'service'>): string {
+  return `/var/log/etcd-deploy/${service.name}.history`
+}
+
+export function runOf(token: string): string {
+  return token.slice(0, 12)
+}

@@ -1,0 +1,82 @@
+import { hostname } from 'node:os'
+
+import { exitCode } from '../../base/errors.ts'
+import { administrator } from '../../base/own-user.ts'
+import { ownVersion } from '../../base/own-version.ts'
+import type { Feature, RunRecorder } from '../../session/feature.ts'
+import { commandLine } from './command-line.ts'
+import { historyPath, runOf, type HistoryEntry, type HistoryLine } from './entry.ts'
+
+type Run = Parameters<NonNullable<Feature['recordRun']>>[0]
+type Result = HistoryEntry['result']
+
+/**
+ * Writes the history through the processes that hold the locks: `running` before the first change, and the result so far at the release.
+ * A run that dies leaves `running`. Only a run that ends otherwise than it has written needs one more command.
+ */
+export function historyRecorder({ cluster, connections, command, id }: Run, args: readonly string[]): RunRecorder {
+  const path = historyPath(cluster)
+  const about = {
+    run: runOf(id),
+    time: new Date().toISOString(),
+    administrator: administrator(),
+    controller: hostname(),
+    command: commandLine(command, args),
+    version: ownVersion(),
+  }
+  const locks = new Set<{ host: string; append(line: string): void; hasBegun: boolean }>()
+  const written = new Set<string>()
+  let number = 0
+  let last: Result | undefined
+  let soFar: Result = 'done'
+  const lineOf = (result: Result): string => {
+    last = result
+    return JSON.stringify({ ...about, number: ++number, result } satisfies HistoryLine)
+  }
+  return {
+    path,
+    open(host, append) {
+      const lock = { host, append, hasBegun: false }
+      locks.add(lock)
+      return (isHeld) => {
+        locks.delete(lock)
+        if (isHeld && lock.hasBegun && soFar !== 'running') append(lineOf(soFar))
+      }
+    },
+    onChange() {
+      for (const lock of locks) {
+        if (lock.hasBegun) continue
+        lock.hasBegun = true
+        written.add(lock.host)
+        lock.append(lineOf('running'))
+      }
+    },
+    emit(event) {
+      // An operation may take the locks several times before it ends.
+      if (event.type === 'record-written' && soFar !== 'paused') soFar = 'running'
+      else if (event.type === 'record-removed') soFar = 'done'
+      else if (event.type === 'pause') soFar = 'paused'
+      else if (event.type === 'stage-end' && event.outcome === 'failed') soFar = 'failed'
+    },
+    async end(code) {
+      const result = resultOf(code, soFar)
+      // A last line with `running` counts as interrupted.
+      if (last === undefined || result === (last === 'running' ? 'interrupted' : last)) return
+      const script = { text: 'printf "%s\\n" "$2" >>"$1"', args: [path, lineOf(result)] }
+      const options = { what: 'record the result', signal: AbortSignal.timeout(patienceMs), timeoutMs: patienceMs }
+      const hosts = [...written].map((name) => connections.get(name))
+      await Promise.allSettled(
+        hosts.flatMap((each) => (each?.kind === 'connected' ? [each.host.run([script], options)] : [])),
+      )
+    },
+  }
+}
+
+/** A failed run must not wait long for a host that it has lost. */
+const patienceMs = 3000
+
+function resultOf(code: number, soFar: Result): Result {
+  if (code === exitCode.interrupted) return 'interrupted'
+  if (code !== exitCode.done && code !== exitCode.differs) return 'failed'
+  return soFar === 'paused' ? 'paused' : 'done'
+}
