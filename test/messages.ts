@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { faults } from './integration/support/faults.ts'
 
-/** Writes the messages that tests kept with MESSAGES=DIRECTORY to docs/messages.md. Messages of other faults stay unchanged. */
-const page = join(import.meta.dirname, '../docs/messages.md')
+/** Writes the messages that tests kept with MESSAGES=DIRECTORY to messages.md. Messages of other faults stay unchanged. */
+const page = join(import.meta.dirname, 'messages.md')
 const [folder] = process.argv.slice(2)
 if (folder === undefined) throw new Error('usage: npm run messages -- DIRECTORY, after tests with MESSAGES=DIRECTORY')
 
@@ -46,7 +46,7 @@ function introduction(): string {
 
 The messages of etcd-deploy for many faults. This page is generated: tests cause each fault on real hosts and record the output of the
 command without a terminal, with example values for addresses, times, paths and fingerprints. For the causes of the messages, see
-[troubleshooting](troubleshooting.md).
+[troubleshooting](../docs/troubleshooting.md).
 
 After the repair, **run the same command again** to resume. The tests also check this, and that no incomplete file is left and no data
 is lost. Exit codes: 0 done, 1 failed, 2 wrong usage or inventory, 3 refused to protect data or quorum,

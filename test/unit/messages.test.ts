@@ -5,7 +5,7 @@ import { faults } from '../integration/support/faults.ts'
 import { stableText } from '../integration/support/stable-text.ts'
 
 const root = join(import.meta.dirname, '../..')
-const page = readFileSync(join(root, 'docs/messages.md'), 'utf8')
+const page = readFileSync(join(root, 'test/messages.md'), 'utf8')
 const names: string[] = Object.values(faults).flat()
 
 test('the page has exactly the faults of the list, in the same order', () => {

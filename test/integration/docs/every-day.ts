@@ -13,23 +13,18 @@ import type { Reader } from './reader.ts'
 const standIn = `mkdir -p /etc/chrony/conf.d; ln -s /bin/sleep /usr/sbin/chronyd
 printf '[Service]\\nExecStart=/usr/sbin/chronyd infinity\\n' >/etc/systemd/system/chrony.service; systemctl daemon-reload`
 
-const packages = 'installed.test.ts installs the packages if they were built'
-
-const adoption = 'the test of docs/adopt.md runs it, with a cluster that can be adopted'
-
 /** These pages are about the cluster that README.md creates, so README.md comes first. */
 export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
   const { folder } = reader
   return {
     'README.md': {
       steps: {
-        'npm ci && npm run package': { untried: packages },
-        'sudo apt install ./packages/etcd-deploy_*_amd64.deb': { untried: packages },
-        'sudo dnf install ./packages/etcd-deploy-*.x86_64.rpm': { untried: packages },
-        'tar -xzf packages/etcd-deploy-*-linux-x64.tar.gz': { untried: packages },
         'npm run demo': { untried: 'demo.first-lab.test.ts runs it' },
         'npm test': { untried: 'this test is a part of it' },
-        'etcd-deploy plan inventory.ts': {
+        'npm ci && npm pack && npm install -g ./etcd-deploy-*.tgz': {
+          untried: 'the test of docs/install.md does this',
+        },
+        'etcd-deploy plan': {
           before: () => beginWithReadme(site),
           after: ({ stdout }) => expect(stdout).toMatch(/start the member/),
         },
@@ -38,8 +33,7 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
           after: healthyEndpoints,
         },
         'etcd-deploy status': { after: healthy },
-        'etcd-deploy adopt 10.0.0.1': { untried: adoption },
-        'etcd-deploy adopt --convert': { untried: adoption },
+        'etcd-deploy change-ip node2 10.0.0.9': { untried: 'the test of docs/addresses.md runs it' },
       },
     },
     'docs/everyday.md': {
@@ -67,10 +61,6 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
         'eval "$(etcd-deploy completion bash)"': { typed: (command) => `bash -c '${command}'` },
         'eval "$(etcd-deploy completion zsh)"': { untried: 'the machine may have no zsh' },
         'etcd-deploy completion fish | source': { untried: 'the machine may have no fish' },
-        'etcd-deploy snapshot status backup.db': {
-          before: () => reader.type('etcd-deploy snapshot save backup.db'),
-          after: ({ stdout }) => expect(stdout).toMatch(/backup\.db: valid, revision /),
-        },
       },
     },
     'docs/space.md': { steps: { 'etcd-deploy space --reclaim': agreed } },
@@ -108,19 +98,12 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
       ],
     },
     'docs/ci.md': {
-      names: [
-        ['/backup/', `${folder}/`],
-        ['/srv/etcd', folder],
-      ],
+      names: [['/srv/etcd', folder]],
       steps: {
         'etcd-deploy plan -i prod.ts --detailed-exitcode': {
           before: () => copyFileSync(site.file, join(folder, 'prod.ts')),
         },
-        'docker build -t controller .': { untried: packages },
-        'docker run --rm -v "$PWD:/site" controller plan': { untried: packages },
         'cd /srv/etcd && etcd-deploy rotate-certs --if-expiring 30d --yes': { after: silent },
-        "cd /srv/etcd && etcd-deploy certs list --local --max-days 20 >/dev/null || echo 'etcd: certificates end soon'":
-          { after: silent },
       },
     },
     'docs/troubleshooting.md': {

@@ -13,6 +13,8 @@ import type { Reader } from './reader.ts'
 
 const github = "the lab cannot download etcd's releases"
 
+const packages = { untried: 'installed.release.test.ts builds and installs the packages' }
+
 /** These pages are about a first cluster, and each uses its own directory. */
 export function guides(site: Site, reader: Reader): Record<string, Followed> {
   const { folder } = reader
@@ -26,6 +28,19 @@ export function guides(site: Site, reader: Reader): Record<string, Followed> {
           untried: github,
         },
         'curl -LO https://github.com/etcd-io/etcd/releases/download/v3.6.16/SHA256SUMS': { untried: github },
+      },
+    },
+    'docs/install.md': {
+      steps: {
+        'npm ci && npm run package': packages,
+        'sudo apt install ./packages/etcd-deploy_*_amd64.deb': packages,
+        'sudo dnf install ./packages/etcd-deploy-*.x86_64.rpm': packages,
+        'tar -xzf packages/etcd-deploy-*-linux-x64.tar.gz': packages,
+        'docker build -t controller .': packages,
+        'docker run --rm -v "$PWD:/site" controller plan': packages,
+        'npm install -g ./etcd-deploy-*.tgz': {
+          typed: (command) => `${command} --offline --prefix ./global && global/bin/etcd-deploy --version`,
+        },
         // `npm ci` and the scripts of `npm pack` would delete the packages and the build that other tests use.
         'npm ci && npm pack': { before: () => copyPackage(join(folder, 'clone')), typed: () => 'npm pack ./clone' },
         'npm install --prefix ./carried ./etcd-deploy-*.tgz': {

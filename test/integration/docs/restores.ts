@@ -62,6 +62,9 @@ export function restores(site: Site, reader: Reader): Record<string, Followed> {
           // The pages before this one have created several clusters, each of which may have saved a backup.
           typed: async (command) => `${command} --cluster-id ${(await newestBackup(reader)).clusterId}`,
         },
+        'etcd-deploy snapshot status etcd.db': {
+          after: ({ stdout }) => expect(stdout).toMatch(/etcd\.db: valid, revision /),
+        },
         'etcd-deploy snapshot save - | age -R recipients > etcd.db.age': {
           typed: (command) => command.replace('age -R recipients', 'cat'),
           after: async () => expect((await snapshotStatus(join(folder, 'etcd.db.age'))).isProven).toBe(true),

@@ -1,4 +1,4 @@
-/** The faults of docs/messages.md, grouped by symptom. An integration test provokes each one. */
+/** The faults of test/messages.md, grouped by symptom. An integration test provokes each one. */
 export const faults = {
   'A host cannot be reached': [
     'a host that does not answer',

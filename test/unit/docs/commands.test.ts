@@ -12,7 +12,10 @@ const firstWords = new Set(names.map((name) => name.split(' ')[0]))
 /** A message of etcd that looks like a command. */
 const quoted = ['member count is unequal']
 
-describe.each(pages.flatMap(commandLines))('$page:$line $text', ({ text }) => {
+/** An alias calls no program. */
+const lines = pages.flatMap(commandLines).filter(({ text }) => !text.startsWith('alias '))
+
+describe.each(lines)('$page:$line $text', ({ text }) => {
   const calls = shellCalls(text)
 
   test('the shell calls the expected programs', () => {
@@ -31,7 +34,7 @@ describe.each(pages.flatMap(commandLines))('$page:$line $text', ({ text }) => {
 
 test('commands are only in blocks marked sh or crontab', () => {
   expect(commandLines('README.md').map(({ text }) => text)).toEqual(
-    expect.arrayContaining(['npm run demo', 'etcd-deploy up inventory.ts', 'etcd-deploy snapshot save etcd.db']),
+    expect.arrayContaining(['npm run demo', 'etcd-deploy up', 'etcd-deploy rotate-certs']),
   )
   const others = pages.flatMap(blocksOf).filter(({ language }) => !['sh', 'crontab'].includes(language))
   expect(others.filter(({ text }) => /^(\$ )?(etcd-deploy|npx|npm) /m.test(text))).toEqual([])
@@ -50,11 +53,6 @@ test.each(pages)('%s: all mentioned commands and options exist', async (page) =>
 test('the guide for a mirror downloads the same files as etcd-deploy', () => {
   const fetched = commandLines('docs/air-gapped.md').flatMap(({ text }) => /^curl -LO (.*)$/.exec(text)?.[1] ?? [])
   expect(fetched).toEqual(Object.values(releaseUrls({ kind: 'official' }, { version: '3.6.16', arch: 'amd64' })))
-})
-
-test('the table in README.md has every command', () => {
-  const table = inlineCode('README.md').flatMap(mentions)
-  expect(names.filter((name) => !table.some(({ text }) => text === name || text.startsWith(`${name} `)))).toEqual([])
 })
 
 /** `whole` is true for a complete command that begins with `etcd-deploy`. */

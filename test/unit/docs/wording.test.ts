@@ -25,7 +25,7 @@ const files = execFileSync('git', ['ls-files', '*.md', 'src', 'playbooks', 'inve
 })
   .trim()
   .split('\n')
-  .filter((file) => /\.(md|ts|sh)$/.test(file) && file !== 'CHANGELOG.md' && file !== 'docs/messages.md')
+  .filter((file) => /\.(md|ts|sh)$/.test(file) && file !== 'CHANGELOG.md' && file !== 'test/messages.md')
 
 test.each(patterns)('messages, comments and pages do not use %s: %s', (pattern) => {
   // Not as a part of a name such as `former-names.ts`, `by_now` or 'former'
