@@ -32,8 +32,8 @@ const smallestPage = 512
 const pageSizes = [512, 1024, 2048, 4096, 8192, 16384, 32768, 65536]
 const metaBytes = 64
 const checkedBytes = 56
-const magic = 0xed0cdaed
-const formatVersion = 2
+export const magic = 0xed0cdaed
+export const formatVersion = 2
 
 function metaAt(read: ReadBytes, position: number): (DatabaseMeta & { txid: bigint }) | undefined {
   const bytes = read(position + headerBytes, metaBytes)
@@ -52,7 +52,7 @@ function metaAt(read: ReadBytes, position: number): (DatabaseMeta & { txid: bigi
   }
 }
 
-function fnv1a(bytes: Uint8Array): bigint {
+export function fnv1a(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
   return hash

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 
 import type { ReadBytes } from './bbolt-bytes.ts'
+import { continueSnapshot, presentKeysHash, type Continuation } from './continued.ts'
 import { bytesOf, fill } from './file-bytes.ts'
 import { sizesOf } from './growth.ts'
 import { snapshotContents, type StoredRevision } from './snapshot-contents.ts'
@@ -15,6 +16,8 @@ export interface JobInput {
   growth?: BigInt64Array
   /** For `contents`: report all revisions. */
   listsRevisions?: boolean
+  /** For `continued`. */
+  continuation?: Continuation
 }
 
 /** A revision without its value, which is too large to pass between threads. */
@@ -54,6 +57,13 @@ export const jobs = {
   },
 
   keysHash: ({ descriptor, sizeBytes }: JobInput, send: Send) => keysHash(counting(descriptor, send), sizeBytes),
+
+  continued({ descriptor, continuation }: JobInput) {
+    if (continuation === undefined) throw new Error('the job needs a continuation')
+    return continueSnapshot(descriptor, continuation)
+  },
+
+  presentKeysHash: ({ descriptor }: JobInput) => presentKeysHash(descriptor),
 }
 
 export type JobName = keyof typeof jobs
