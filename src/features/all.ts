@@ -9,6 +9,7 @@ import { clients } from './clients/feature.ts'
 import { cluster } from './cluster/feature.ts'
 import { exec } from './exec/feature.ts'
 import { history } from './history/feature.ts'
+import { journal } from './journal/feature.ts'
 import { members } from './members/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { recovery } from './recovery/feature.ts'
@@ -27,6 +28,7 @@ export const allFeatures: readonly Feature[] = [
   auth,
   clients,
   backups,
+  journal,
   recovery,
   space,
   check,

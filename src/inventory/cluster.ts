@@ -188,7 +188,7 @@ function serviceOf({ name, user, group, adminGroup, gomaxprocs, dropIn }: NonNul
 }
 
 function backupOf(
-  { every, keep, test, directory, metricsDirectory, copyWith, secrets }: BackupOptions,
+  { every, keep, test, journal, directory, metricsDirectory, copyWith, secrets }: BackupOptions,
   service: string,
   at: Surroundings,
 ): Backup {
@@ -200,6 +200,7 @@ function backupOf(
     everyS: intervalS(every) ?? NaN,
     keep: { last: 8, daily: 14, weekly: 8, ...keep },
     ...(test !== undefined && { testS: intervalS(test) ?? NaN }),
+    ...(journal !== undefined && { journalS: intervalS(journal) ?? NaN }),
     directory: canonicalPath(directory ?? `/var/backups/${service}`),
     metricsDirectory: canonicalPath(metricsDirectory ?? '/var/lib/prometheus/node-exporter'),
     ...(copyWith !== undefined && { copyWith }),

@@ -62,6 +62,8 @@ export interface BackupOptions {
   every: string
   /** How many backups each host keeps: the last ones, and the newest of each day and week. Default: `{ last: 8, daily: 14, weekly: 8 }`. */
   keep?: { last?: number; daily?: number; weekly?: number }
+  /** Time between two runs that save all changes since the last one, for a restore to a point in time: `'1m'`. Default: none. */
+  journal?: string
   /** Time between two tests that restore the newest backup: `'7d'`. Default: none. */
   test?: string
   /** Directory on the hosts. Default: `/var/backups/etcd`, or with another `service.name` instead of `etcd`. */

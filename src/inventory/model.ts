@@ -45,6 +45,8 @@ export interface Backup {
   keep: { last: number; daily: number; weekly: number }
   /** The time between two tests of a restore. */
   testS?: number
+  /** The time between two runs that save the journal. */
+  journalS?: number
   /** On the hosts. */
   directory: string
   /** The directory of the textfile collector of node_exporter, on the hosts. */

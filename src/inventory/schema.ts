@@ -242,6 +242,10 @@ const interval = text((value) => {
   if (seconds === undefined) return `${quoted(value)} is not an interval: write '30m', '6h' or '7d'`
   return seconds >= 600 && seconds <= 90 * 86_400 ? undefined : `${quoted(value)} is not between 10m and 90d`
 })
+const journalInterval = text((value) => {
+  const seconds = intervalS(value) ?? 0
+  return seconds >= 60 && seconds <= 3600 ? undefined : `${quoted(value)} is not an interval between '1m' and '1h'`
+})
 const kept = whole(0, 10_000, 'a number of backups').exactOptional()
 const backup = z.strictObject({
   every: interval,
@@ -249,6 +253,7 @@ const backup = z.strictObject({
     .strictObject({ last: whole(1, 10_000, 'a number of backups').exactOptional(), daily: kept, weekly: kept })
     .exactOptional(),
   test: interval.exactOptional(),
+  journal: journalInterval.exactOptional(),
   directory: text((path) => hostPathProblem(path) ?? ownFolderProblem(path, 'data')).exactOptional(),
   metricsDirectory: text(hostPathProblem).exactOptional(),
   copyWith: commandWords

@@ -10,11 +10,11 @@ export function addBackup(root: Command, end: (code: ExitCode) => void): void {
     .exitOverride()
 
   withHostOptions(backup.command('list'), ['backup list', 'backup list -i prod.ts --json'])
-    .description('list the backups on all hosts, the newest first')
+    .description('list the backups on all hosts, the newest first, and the times that the journal can restore')
     .action(async (options) => end(await (await import('./list.ts')).backupList(options)))
 
   withHostOptions(backup.command('now'), ['backup now', 'backup now --on node2'])
-    .description('save a backup on each host now, one after the other')
+    .description('save a backup on each host now, one after the other, and then the journal')
     .option('--on <nodes>', 'only on these nodes (names, separated by commas)')
     .action(async (options) => end(await (await import('./now.ts')).backupNow(options)))
 

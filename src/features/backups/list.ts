@@ -9,6 +9,8 @@ import { backupsOn, listingWarnings, readBackupHosts, type BackupJson } from './
 import { unreachable } from '../../session/connect.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { cleanLine } from '../../ui/text.ts'
+import { readSegments, restorableSpans, type RestorableSpan } from '../journal/api.ts'
+import { spansText } from './spans-text.ts'
 
 /** The output of `backup list --json`. */
 export interface BackupsJson {
@@ -16,22 +18,32 @@ export interface BackupsJson {
   type: 'backups'
   /** The newest first. */
   backups: BackupJson[]
+  /** The times to which the journal can restore, the newest first. Absent without `backup.journal`. */
+  spans?: RestorableSpan[]
 }
 
 export function backupList(options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'backup list', stdout: 'answer' }, options, async (session) => {
-    const hosts = await readBackupHosts(session)
+    const [hosts, segments] = await Promise.all([readBackupHosts(session), readSegments(session)])
     const notListed = listingWarnings(hosts)
     refuse(session, notListed)
     for (const host of unreachable(session.connections))
       session.emit({ type: 'warning', host, message: 'its backups are not listed, because it cannot be reached' })
     const backups = backupsOn(hosts)
-    const json: BackupsJson = { v: 1, type: 'backups', backups }
+    const spans = session.cluster.backup?.journalS === undefined ? undefined : restorableSpans(backups, segments)
+    const json: BackupsJson = { v: 1, type: 'backups', backups, ...(spans && { spans }) }
     session.answer(
-      `${options.json === true ? JSON.stringify(json) : await tableOf(backups, session.cluster.backup?.copyWith !== undefined)}\n`,
+      `${options.json === true ? JSON.stringify(json) : (await tableOf(backups, session.cluster.backup?.copyWith !== undefined)) + belowTable(spans)}\n`,
     )
     return notListed.length === 0 ? exitCode.done : exitCode.failed
   })
+}
+
+function belowTable(spans: readonly RestorableSpan[] | undefined): string {
+  if (spans === undefined) return ''
+  if (spans.length === 0) return '\n\nThe journal continues no backup yet.'
+  const lines = spansText(spans).map((line) => `  ${line}`)
+  return ['\n', 'With the journal, --at and --revision restore any moment from:', ...lines].join('\n')
 }
 
 async function tableOf(backups: readonly BackupJson[], areCopied: boolean): Promise<string> {

@@ -7,6 +7,7 @@ import { databaseFile } from '../../observe/stored-database.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { connectedHosts, saveJournal } from '../journal/api.ts'
 import { neededBackup } from './stored/read-backups.ts'
 
 /** Runs the job of the timer now: on one host after the other, because each reads the whole database of a member. */
@@ -23,6 +24,18 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
         errors.push(error)
       }
     }
+    const isSaved = await saveJournal(
+      session,
+      connectedHosts(session).filter((name) => session.on?.has(name) !== false),
+    )
+    if (!isSaved)
+      errors.push(
+        new DeployError({
+          code: 'journal-failed',
+          message: 'the journal was not saved on all hosts',
+          next: 'fix the cause above, then run the same command again',
+        }),
+      )
     if (errors.length > 0) throw combineErrors(errors, `${errors.length} backups have failed`)
     return exitCode.done
   })

@@ -12,6 +12,9 @@ clean_up() {
   if [ "$writer" ]; then kill "$writer" 2>/dev/null || :; wait "$writer" 2>/dev/null || :; sleep 2; fi
   answer=$("$etcdctl" --command-timeout=120s del --prefix "$prefix" -w json 2>&1) || { echo "$answer" >&2; return 1; }
   revision=${answer#*\"revision\":}
+  # The journal needs the history. The first start may only join a run that has begun before.
+  journal=${unit%.service}-backup-journal.service
+  [ ! -e "/etc/systemd/system/$journal" ] || for _ in 1 2; do timeout 60 systemctl start "$journal" >/dev/null 2>&1 || :; done
   answer=$("$etcdctl" --command-timeout=300s compact --physical "${revision%%[!0-9]*}" 2>&1) ||
     case $answer in *'has been compacted'*) ;; *) echo "$answer" >&2; return 1 ;; esac
 }

@@ -23,8 +23,8 @@ export function queriesOf({ name }: Pick<Cluster, 'name'>) {
     failedRequests: requests(`grpc_code=~"${serverErrors.join('|')}"`),
     certificateLeft: `${of('etcd_deploy_certificate_expiry_timestamp_seconds')} - time()`,
     /** Both the controller and the hosts report backups, and either is enough. A host with a wrong clock must not silence the alerts. */
-    lastBackup: (kind: 'saved' | 'copied' | 'tested'): string =>
-      `max by (etcd_cluster) ((${['', 'host_'].map((from) => of(`etcd_deploy_${from}backup_timestamp_seconds`, `kind="${kind}"`)).join(' or ')}) < time() + 900)`,
+    lastBackup: (kind: 'saved' | 'copied' | 'tested', what: 'backup' | 'journal' = 'backup'): string =>
+      `max by (etcd_cluster) ((${['', 'host_'].map((from) => of(`etcd_deploy_${from}${what}_timestamp_seconds`, `kind="${kind}"`)).join(' or ')}) < time() + 900)`,
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Cluster } from '../../inventory/model.ts'
 import { ageText } from '../../ui/units.ts'
 import { duration, member, type Alert } from './alert.ts'
+import { journalAlerts } from './journal-alerts.ts'
 import { queriesOf } from './queries.ts'
 
 /** Alerts from the metrics of `status --metrics` and of the backup timers. */
@@ -44,6 +45,7 @@ export function statusAlerts(cluster: Cluster): Alert[] {
       warning: [`label_replace(${isMissing}, "etcd_cluster", "${cluster.name}", "", "")`, '15m'],
     },
     ...backupAlerts(cluster),
+    ...journalAlerts(cluster),
   ]
 }
 

@@ -20,6 +20,7 @@ import { stillFragmented } from './defrag-plan.ts'
 import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
 import { onRunning, onStopped, type Reclaiming } from './run.ts'
 import { observeSettled } from './settle.ts'
+import { saveJournal } from '../journal/api.ts'
 import { awaitStarting, compact, defragment, defragsIn, disarm, shrinkStopped, type Finished } from './steps.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 
@@ -43,6 +44,7 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     if (!compacts)
       emit({ type: 'note', message: `${compactor} compacts the history by itself, so this command keeps it` })
     const revision = compacts ? await askToCompact(run) : undefined
+    if (revision !== undefined) await saveJournal(session)
     let observed = await onRunning(run, {
       'old revisions are deleted': revision === undefined ? [] : [awaitStarting, compact(revision, finished)],
       'members are defragmented': [awaitStarting, defragment(cluster, finished)],

@@ -5,6 +5,7 @@ import type { CertificateStatus } from '../../observe/member-certificates.ts'
 import type { AuthStatus } from '../auth/api.ts'
 import type { BackupsStatus } from '../backups/api.ts'
 import type { CertificateDue } from '../certificates/api.ts'
+import type { JournalStatus } from '../journal/api.ts'
 
 /**
  * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time. `v` increases with
@@ -43,6 +44,8 @@ export interface ClusterStatus {
   clientCertificates?: ClientCertificateStatus[]
   /** Null if the inventory sets no `backup`, or if no host could be read. */
   backups: BackupsStatus | null
+  /** Absent if the inventory sets no `backup.journal`, or if no host could be read. */
+  journal?: JournalStatus
   /** Users and roles. Absent if the inventory has no `auth`. */
   auth?: AuthStatus
   warnings: {
@@ -63,7 +66,7 @@ export interface ClusterStatus {
 /** The keys that the sections of features add. */
 export type SectionsJson = Pick<
   ClusterStatus,
-  'certificatesDue' | 'deliveries' | 'clientCertificates' | 'backups' | 'auth'
+  'certificatesDue' | 'deliveries' | 'clientCertificates' | 'backups' | 'journal' | 'auth'
 >
 
 export interface QuorumStatus {

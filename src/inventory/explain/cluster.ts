@@ -102,12 +102,13 @@ function pathsOf({ binaries }: Cluster, paths: Paths, find: FindOrigin, preset: 
 
 function backupOf({ backup }: Cluster, find: FindOrigin): Explained[] {
   if (backup === undefined) return []
-  const { everyS, testS = null, keep, directory, metricsDirectory, copyWith = null, secrets } = backup
+  const { everyS, testS = null, journalS, keep, directory, metricsDirectory, copyWith = null, secrets } = backup
   const named = Object.entries(secrets).map(([name, source]) => [name, secretText(source)])
   return [
     ...values(find, ['backup'], {
       every: `${everyS}s`,
       test: testS === null ? null : `${testS}s`,
+      journal: journalS === undefined ? null : `${journalS}s`,
       directory,
       metricsDirectory,
       copyWith,

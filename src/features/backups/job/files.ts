@@ -1,8 +1,9 @@
 import type { FeatureFile, FeatureFiles } from '../../../etcd/feature-files.ts'
 import { enabledBy, jobLayoutOf } from './layout.ts'
 import { backupJob, backupService, backupSettings, backupTimer, restoreTest, testService, testTimer } from './texts.ts'
+import { journalJob, journalService, journalTimer } from './journal-texts.ts'
 
-/** The files of the jobs that save and test backups. */
+/** The files of the jobs that save and test backups, and of the job that saves the journal. */
 export const jobFiles: FeatureFiles = {
   step: 'backups',
   what: 'the timers for backups',
@@ -11,6 +12,7 @@ export const jobFiles: FeatureFiles = {
     const at = jobLayoutOf(cluster)
     const saves = cluster.backup !== undefined
     const tests = cluster.backup?.testS !== undefined
+    const journals = cluster.backup?.journalS !== undefined
     const secrets = Object.entries(cluster.backup?.secrets ?? {})
     return [
       { kind: 'script', path: at.job, mode: 0o700, isDesired: saves, text: backupJob },
@@ -23,6 +25,10 @@ export const jobFiles: FeatureFiles = {
       { kind: 'text', path: at.testService, mode: 0o644, isDesired: tests, text: testService },
       { kind: 'text', path: at.testTimer, mode: 0o644, isDesired: tests, text: testTimer },
       { kind: 'link', path: enabledBy(at.testTimer) },
+      { kind: 'script', path: at.journal, mode: 0o700, isDesired: journals, text: journalJob },
+      { kind: 'text', path: at.journalService, mode: 0o644, isDesired: journals, text: journalService },
+      { kind: 'text', path: at.journalTimer, mode: 0o644, isDesired: journals, text: journalTimer },
+      { kind: 'link', path: enabledBy(at.journalTimer) },
     ]
   },
 }

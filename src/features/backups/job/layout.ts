@@ -15,6 +15,10 @@ export interface JobLayout {
   test: string
   testService: string
   testTimer: string
+  /** The job that saves the changes since its last run. */
+  journal: string
+  journalService: string
+  journalTimer: string
 }
 
 export function jobLayoutOf({ paths, service }: Pick<Cluster, 'paths' | 'service'>): JobLayout {
@@ -32,6 +36,9 @@ export function jobLayoutOf({ paths, service }: Pick<Cluster, 'paths' | 'service
     test: `${dir}/test.sh`,
     testService: `${unit}-test.service`,
     testTimer: `${unit}-test.timer`,
+    journal: `${dir}/journal.sh`,
+    journalService: `${unit}-journal.service`,
+    journalTimer: `${unit}-journal.timer`,
   }
 }
 

@@ -1,11 +1,11 @@
 # Writes the times of the backups of one cluster on this host for the textfile collector of node_exporter, if its directory exists.
 
 # shellcheck disable=SC2154 # The settings file and catalog.sh set the variables
-write_metrics() { # directory of one cluster, which need not exist
+write_metrics() { # directory of one cluster, which need not exist; another function for the text
   [ "${metrics:-}" ] && [ -d "${metrics%/*}" ] || return 0
   read_clock
   # The directory may belong to another user, so no existing file or link is opened.
-  (umask 022; set -C; metrics_text "$1" >"$metrics.$$" && mv -fT "$metrics.$$" "$metrics") ||
+  (umask 022; set -C; "${2:-metrics_text}" "$1" >"$metrics.$$" && mv -fT "$metrics.$$" "$metrics") ||
     { echo "cannot write $metrics" >&2; rm -f "$metrics.$$" || :; }
 }
 metrics_text() {

@@ -1,7 +1,8 @@
 # Removes backups: those that `keep` does not ask for, and then the oldest if the disk is too small.
 
-# shellcheck disable=SC2154 # The settings file and catalog.sh set the variables
-remove() { rm -f -- "$1.db" "$1.info"; echo "removed ${1##*/}.db${2:-}"; }
+# shellcheck disable=SC2030,SC2154 # The settings file and catalog.sh set the variables
+. ../../journal/job/segments.sh
+remove() { remove_following "$1"; rm -f -- "$1.db" "$1.info"; echo "removed ${1##*/}.db${2:-}"; }
 
 # Keeps the last ones, and the newest of each day and week. Suspect backups and those with a future date take the place of no other.
 remove_old() { # directory of one cluster
@@ -75,8 +76,9 @@ give_up_until() { # KiB that must be free
   lacking=$(($1 - $(free_in "$directory")))
   for each in $(expendable); do
     [ "$lacking" -gt 0 ] || break
-    lacking=$((lacking - $(stat -c %s "$each.db") / 1024))
+    lacking=$((lacking - $(stat -c %s "$each.db") / 1024 - $(journal_kib "${each%/*}")))
     remove "$each" ': the disk is too small for all backups'
+    lacking=$((lacking + $(journal_kib "${each%/*}")))
   done
   sync -f "$directory" 2>/dev/null || sync
 }
@@ -91,6 +93,7 @@ make_room() { # directory of one cluster, size of the database in KiB
   needed=$((reserve + $2)) possible=$available
   [ "$available" -lt "$needed" ] || return 0
   for each in $(expendable); do possible=$((possible + $(stat -c %s "$each.db") / 1024)); done
+  possible=$((possible + $(journal_kib "$1")))
   replaced=$(newest_good "$1") borrowed=0 why=''
   if shares_disk "$directory"; then
     why=", of which $((reserve / 1024)) MiB must stay free for etcd"
@@ -99,11 +102,16 @@ make_room() { # directory of one cluster, size of the database in KiB
   fi
   [ $((possible + borrowed)) -ge "$needed" ] || fail "$((available / 1024)) MiB free for $directory, $((needed / 1024)) MiB needed$why"
   give_up_until "$needed"
+  # The new backup has newer data than the whole journal.
+  if [ "$(segments "$1")" ] && [ $(($(free_in "$directory") + borrowed)) -lt "$needed" ]; then
+    find "$1/journal" -name '*.journal.gz' -delete
+    echo 'removed the journal: the disk is too small for it and a new backup'
+  fi
 }
 
 # Runs that were killed have left these. Another cluster may use the same directory, and a test takes less than a day.
 remove_incomplete() { # directory of one cluster
   rm -f "$1"/.*.part
   for info in "$1"/*.info; do [ -e "${info%.info}.db" ] || rm -f "$info"; done
-  find "$directory" -mindepth 2 -maxdepth 2 \( -name '.*.part' -o -name '.test.*' \) -mmin +1500 -exec rm -rf {} +
+  find "$directory" -mindepth 2 -maxdepth 2 \( -name '.*.part' -o -name '.test.*' -o -name '.copy.*' \) -mmin +1500 -exec rm -rf {} +
 }

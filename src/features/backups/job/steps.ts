@@ -71,12 +71,19 @@ function removal(
   // The inventory may no longer have the directory.
   const settings = on.files.get(at.settings)?.text ?? ''
   const [, directory = cluster.backup?.directory ?? ''] = /^directory='(.*)'$/m.exec(settings) ?? []
-  const metrics = desiredFiles.length === 0 ? (/^metrics='(.*\.prom)'$/m.exec(settings)?.slice(1) ?? []) : []
+  const [, prefix] = /^metrics='(.*)-backup\.prom'$/m.exec(settings) ?? []
+  const endsJournal = surplus.includes(at.journal)
+  const ended = [...(desiredFiles.length === 0 ? ['backup'] : []), ...(endsJournal ? ['journal'] : [])]
+  const metrics = prefix === undefined ? [] : ended.map((job) => `${prefix}-${job}.prom`)
+  const jobs = [
+    ...(surplus.includes(at.test) || !endsJournal ? ['tests of backups'] : []),
+    ...(endsJournal ? ['the journal'] : []),
+  ]
   return {
     what:
       desiredFiles.length === 0
         ? `remove the timers for backups, and keep those in ${directory}`
-        : 'remove the timer for tests of backups',
+        : `remove the timer for ${jobs.join(' and for ')}`,
     why: 'they are no longer wanted',
     script: {
       text: remove,

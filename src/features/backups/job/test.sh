@@ -11,6 +11,7 @@ umask 077
 . ./space.sh
 . ./metrics.sh
 . ./throwaway.sh
+. ../../journal/job/test.sh
 renice -n 19 $$ >/dev/null 2>&1 || :
 ionice -c 3 -p $$ 2>/dev/null || :
 
@@ -102,3 +103,4 @@ start $((800 + patience)) || blame 'etcd does not start with it'
 compare
 record "${file%.db}" "tested=$(utc now)" all_keys=compared ${i_failed:+failed=}
 echo "tested ${file##*/}: restored in $seconds s, ${keys:-0} keys, revision $revision; compared all keys and values${i_v2:+; $v2_remark}"
+if [ "$folder" ] && [ "${journal_every:-}" ]; then test_journal "$folder"; fi

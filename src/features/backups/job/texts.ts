@@ -57,6 +57,11 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     copies: backup.copyWith === undefined ? '' : 'yes',
     // The script does not need them, but with this line the step notices that one was removed.
     secrets: Object.keys(backup.secrets).join(' '),
+    ...(backup.journalS !== undefined && {
+      journal_every: String(backup.journalS),
+      backup_every: String(backup.everyS),
+      backup_unit: `${cluster.service.name}-backup.service`,
+    }),
   }
   const command = (backup.copyWith ?? ['false']).map((word) => filledIn(word, jobLayoutOf(cluster).secrets)).join(' ')
   return `${managedHeader(cluster)}\n${programSettings(cluster, etcdctlOf(cluster))}${assignments(values)}copy_with() { quietly ${command}; }\n`
@@ -95,22 +100,30 @@ function filledIn(word: string, secrets: string): string {
 
 export function backupService(cluster: HostCluster): string {
   const at = jobLayoutOf(cluster)
+  const { everyS = 0 } = cluster.backup ?? {}
+  return serviceText(cluster, 'backup', [
+    `ExecStart=/bin/sh ${at.job} ${at.settings}`,
+    '# A copy that hangs must not prevent the next backups.',
+    `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS, secondsForQuota(cluster)))}s`,
+    ...sandboxForCopies(cluster),
+  ])
+}
+
+/** The settings of a unit that runs `copyWith`. */
+export function sandboxForCopies(cluster: HostCluster): string[] {
   const { stateDir } = layoutOf(cluster)
-  const { everyS = 0, copyWith } = cluster.backup ?? {}
+  const { copyWith } = cluster.backup ?? {}
   const { data, wal } = cluster.paths
   // `copyWith` may write to any mounted directory. Naming that here would stop the backups whenever its server hangs.
   const protection =
     copyWith === undefined
       ? ['ProtectSystem=strict']
       : ['ProtectSystem=full', ...[data, wal ?? [], stateDir].flat().map((path) => `ReadOnlyPaths=-${path}`)]
-  return serviceText(cluster, 'backup', [
-    `ExecStart=/bin/sh ${at.job} ${at.settings}`,
-    '# A copy that hangs must not prevent the next backups.',
-    `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS, secondsForQuota(cluster)))}s`,
+  return [
     ...protection,
     // A copy in a private /tmp would vanish with the run.
     `PrivateTmp=${copyWith?.some((word) => /(?<![\w/.-])(\/var)?\/tmp(?![\w.-])/.test(word)) === true ? 'no' : 'yes'}`,
-  ])
+  ]
 }
 
 /** An hour for etcd's default quota of 2 GiB, and more for a larger one. */
@@ -133,7 +146,7 @@ export function testService(cluster: Cluster): string {
 }
 
 /** The unit is not ordered after the member, whose start does not end without a quorum. */
-function serviceText(cluster: Cluster, what: string, own: readonly string[]): string {
+export function serviceText(cluster: Cluster, what: string, own: readonly string[]): string {
   const { backup, name, service } = cluster
   return `${managedHeader(cluster)}
 [Unit]
@@ -185,10 +198,10 @@ export function testTimer(cluster: Cluster, node: Node): string {
  * The hosts take turns, so that they do not all read a member at once. The first run comes soon, because the time begins again with each boot and
  * each change of the settings. For the time until the next boot, see install-timers.sh.
  */
-function timerText(
+export function timerText(
   cluster: Cluster,
   node: Node,
-  { what, firstS, everyS }: { what: string; firstS: number; everyS: number },
+  { what, firstS, everyS, accuracyS = 30 }: { what: string; firstS: number; everyS: number; accuracyS?: number },
 ): string {
   const { name, nodes } = cluster
   const place = nodes.findIndex((each) => each.name === node.name)
@@ -200,7 +213,7 @@ Description=timer for the ${what} of etcd cluster ${name}
 [Timer]
 OnStartupSec=${firstS + place * apartS}s
 OnUnitActiveSec=${everyS}s
-AccuracySec=30s
+AccuracySec=${accuracyS}s
 
 [Install]
 WantedBy=timers.target

@@ -1,5 +1,6 @@
 import { holdDays } from '../job/texts.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
+import type { TimeMark } from '../../../etcd/moment.ts'
 import type { BackupJson } from '../info/backup-model.ts'
 import { withDrops } from './key-drop.ts'
 import { clockToleranceMs } from '../info/parse-backups.ts'
@@ -17,6 +18,11 @@ export function newestFirst(backups: readonly BackupJson[]): BackupJson[] {
 /** The newest backup that is not suspect. Without an ID, of the cluster with the latest backup. `backups`: the newest first. */
 export function newestGood(backups: readonly BackupJson[], clusterId = backups[0]?.clusterId): BackupJson | undefined {
   return backups.find((backup) => backup.clusterId === clusterId && backup.suspect === null)
+}
+
+/** The job reads the clock just before it asks for the snapshot, and rounds it down. */
+export function markOfBackup({ time, revision }: Pick<BackupJson, 'time' | 'revision'>): TimeMark {
+  return { timeMs: Date.parse(time) + 2000, revision }
 }
 
 /** The warnings that a user must see before restoring this backup. `all`: the newest first. */

@@ -6,6 +6,8 @@ import { planRecovery } from './plan.ts'
 
 export interface RecoverOptions extends RestorationOptions {
   from?: string
+  /** False after `--no-journal`. */
+  journal?: boolean
 }
 
 /**

@@ -53,11 +53,12 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
   const { cluster, emit } = session
   warnOfCount(session, now.gone)
   const from = options.from ?? earlier?.from
-  const command = `etcd-deploy recover${goneOption(now)}${namedInventory(options)}`
+  const withoutJournal = options.journal === false || earlier?.withoutJournal
+  const command = `etcd-deploy recover${goneOption(now)}${withoutJournal ? ' --no-journal' : ''}${namedInventory(options)}`
   const skipHashCheck = options.skipHashCheck === true
   const unproven = skipHashCheck ? ' --skip-hash-check' : ''
   const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}`
-  const record = await recordOf(whole, found, now, { name: recoverName, finish, args: { from } })
+  const record = await recordOf(whole, found, now, { name: recoverName, finish, args: { from, withoutJournal } })
   const { replaced } = restorationOf(record)
   const attempts = [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
   // The hosts that an ended attempt has given up may still be on the command line.
@@ -86,7 +87,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
         await confirmGone(now, named, finish)
         return rescueWrites(now)
       }
-      const search = { observed, clusterId, from, command, skipHashCheck, attempts }
+      const search = { observed, clusterId, from, command, skipHashCheck, attempts, journal: withoutJournal !== true }
       const sources = await findSources(session, search)
       if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))
         throw noChoice('no host has data or a backup of this cluster', sources, command)

@@ -9,9 +9,19 @@ import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '../../../observe/archived-data.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
-import { backupRemarks, newestGood, readBackups, unpackedSnapshot, type BackupJson } from '../../backups/api.ts'
+import {
+  backupRemarks,
+  copiesIn,
+  newestGood,
+  readBackups,
+  unpackedSnapshot,
+  type BackupJson,
+} from '../../backups/api.ts'
 import { examineDatabases } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
+import { archiveOnHosts, openArchive } from '../replay/archive.ts'
+import { allAfter, choosePoint, reportReplay, type Point } from '../replay/point.ts'
+import { localData } from '../replay/replayed.ts'
 import { copyPath } from '../restore/copy-database.ts'
 import { backupData, readSnapshot, revisionOf, type Data } from '../restore/data.ts'
 import { largestDatabase } from '../restore/database-sizes.ts'
@@ -26,13 +36,14 @@ export interface Search {
   clusterId: string
   from: string | undefined
   skipHashCheck: boolean
+  journal: boolean
   /** The command line without `--from`. */
   command: string
   /** Unfinished restores through one member that cannot be completed. */
   attempts: readonly Pick<Restoration, 'clusterId' | 'survivors'>[]
 }
 
-export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; data?: Data }
+export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; data?: Data; point?: Point }
 
 /** Lists the survivors, the newest backups of this and the previous cluster, and the source that the user has named. Changes no host. */
 export async function findSources(session: Session, search: Search): Promise<Found[]> {
@@ -40,6 +51,12 @@ export async function findSources(session: Session, search: Search): Promise<Fou
   const survivors = await survivorsWithData(session, search)
   const found = [...survivors, ...(await renamedData(session, search, survivors)), ...(await backups(session, search))]
   if (from === undefined || found.some(({ name }) => name === from)) return found
+  const copies = copiesIn(resolve(from))
+  if (copies !== undefined) {
+    const choice = { moment: undefined, presentId: clusterId, journal: search.journal }
+    const point = await choosePoint(session, await openArchive(session, copies), choice)
+    return [...found, sourceAt(point, from)]
+  }
   if (existsSync(from))
     return [...found, await localFile(session, from, copyPath(session, clusterId, 'unpacked'), skipHashCheck)]
   throw usageError(`--from ${from}: no survivor, backup or file has this name`, [
@@ -50,7 +67,13 @@ export async function findSources(session: Session, search: Search): Promise<Fou
 
 /** Tests a file or a backup. The source keeps the result, so that this happens only once for a backup. */
 export async function readable(session: Session, source: Found): Promise<Data> {
-  const { name, backup, remarks = [], data } = source
+  const { name, backup, remarks = [], point } = source
+  if (point !== undefined && source.data === undefined) {
+    refuse(session, remarks)
+    const local = await localData(session, point)
+    if (local !== undefined) source.data = local
+  }
+  const { data } = source
   if (data !== undefined) {
     // A large file is tested after its only upload.
     if (!('onHost' in data) && !staysOnHosts(session.cluster, data)) await testFile(session, data)
@@ -103,12 +126,23 @@ async function renamedData(session: Session, search: Search, live: readonly Foun
   })
 }
 
-async function backups(session: Session, { clusterId, from }: Search): Promise<Found[]> {
+async function backups(session: Session, { clusterId, from, journal }: Search): Promise<Found[]> {
   const all = session.cluster.backup === undefined ? [] : await readBackups(session)
   const own = newestGood(all, clusterId)
   // Right after a restore, the backups of the previous cluster may be the only ones.
   const previous = newestGood(all.filter((backup) => backup.clusterId !== clusterId))
-  return all
+  const archive = archiveOnHosts(session, all)
+  const isWanted = journal && own !== undefined && (from === undefined || from === nameWithJournal(own))
+  const replay = isWanted ? await allAfter(session, archive, own) : undefined
+  const continued: Found[] = []
+  if (own !== undefined && replay !== undefined) {
+    reportReplay(session, own, replay, true)
+    continued.push({
+      ...sourceAt({ archive, backup: own, replay }, nameWithJournal(own)),
+      remarks: backupRemarks(own, all),
+    })
+  }
+  const alone = all
     .filter((backup) => backup === own || backup === previous || backup.name === from)
     .map((backup): Found => {
       const { name, revision, keys } = backup
@@ -117,6 +151,17 @@ async function backups(session: Session, { clusterId, from }: Search): Promise<F
       const remarks = backupRemarks(backup, all)
       return { kind: 'backup', name, label, revision, keys, isOfOtherCluster, backup, remarks }
     })
+  return [...continued, ...alone]
+}
+
+function nameWithJournal({ name }: BackupJson): string {
+  return `${name}+journal`
+}
+
+function sourceAt(point: Point, name: string): Found {
+  const { backup, replay } = point
+  const label = `backup ${backup.name}${replay === undefined ? '' : ' with the journal'}`
+  return { kind: 'file', name, label, revision: replay?.revision ?? backup.revision, point }
 }
 
 /** Keeps a copy of a file that is packed or has no checksum, which a resumed run needs. */

@@ -28,6 +28,10 @@ export type Restoration = {
   raise?: number
   /** The node, backup or file that the user has named. */
   from?: string | undefined
+  /** The directory and the moment for which the command has chosen `from`. */
+  asked?: string | undefined
+  /** The user has declined the journal. */
+  withoutJournal?: true | undefined
   /** `pki/` did not exist before. */
   hasNewCa?: true
   /** The operation that was unfinished before. `--abort` brings its record back. */

@@ -48,7 +48,7 @@ export async function confirmReplacing(
         emit({ type: 'warning', code: specificCode(error), host: error.host, message: error.message })
     const loss = lossText({
       restored: {
-        kind: source.kind,
+        kind: source.kind === 'file' ? 'file' : 'backup',
         time: source.time,
         revision: source.snapshot.revision,
         keys: source.snapshot.totalKeys,

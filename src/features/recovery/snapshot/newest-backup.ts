@@ -1,8 +1,9 @@
 import { refuse } from '../../../engine/refuse.ts'
 import { refusedError, usageError } from '../../../base/errors.ts'
-import { backupRemarks, newestGood, readBackups, type BackupJson } from '../../backups/api.ts'
+import { backupRemarks, newestGood, type BackupJson } from '../../backups/api.ts'
 import { unreachable } from '../../../session/connect.ts'
 import type { Session } from '../../../session/session.ts'
+import type { Archive } from '../replay/archive.ts'
 
 export interface BackupChoice {
   /** Without a name, the newest backup that is not suspect is chosen. */
@@ -13,20 +14,23 @@ export interface BackupChoice {
 }
 
 /** Chooses a backup, and prints everything that speaks against it. */
-export async function chooseBackup(
+export function chooseBackup(
   session: Session,
   { name, clusterId, presentId }: BackupChoice,
-): Promise<BackupJson> {
+  { backups, copies }: Pick<Archive, 'backups' | 'copies'>,
+): BackupJson {
   const { connections, emit } = session
-  const backups = await readBackups(session)
-  const absent = unreachable(connections)
+  const absent = copies === undefined ? unreachable(connections) : []
   if (absent.length > 0)
     emit({ type: 'warning', message: `${absent.join(', ')} may have a newer backup, but cannot be reached` })
   const present = backups.find((each) => each.clusterId === presentId)?.clusterId
   const backup = name === undefined ? newestOf(backups, clusterId ?? present) : named(backups, name)
   const which = name === undefined ? 'the newest backup' : 'the backup'
-  emit({ type: 'note', message: `${which} is ${factsOf(backup)}, on ${backup.host}: ${contentsOf(backup)}` })
-  if (presentId !== undefined && backup.clusterId !== presentId)
+  emit({
+    type: 'note',
+    message: `${which} is ${factsOf(backup)}, ${copies === undefined ? 'on' : 'in'} ${backup.host}: ${contentsOf(backup)}`,
+  })
+  if (presentId !== undefined && backup.clusterId !== presentId && backup.clusterId !== '0')
     emit({
       type: 'warning',
       message: `${backup.name} is a backup of the cluster ${backup.clusterId}, not of the present one`,
@@ -80,5 +84,5 @@ function factsOf({ name, time }: BackupJson): string {
 }
 
 function contentsOf({ revision, keys }: BackupJson): string {
-  return `revision ${revision}, ${keys ?? 'unknown'} keys`
+  return `revision ${revision || 'unknown'}, ${keys ?? 'unknown'} keys`
 }

@@ -36,9 +36,11 @@ import type { Reading } from '../restore/run.ts'
 import { checkSameMembers, situationOf, type Situation } from '../restore/situation.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { testFile } from '../restore/test-file.ts'
+import { openArchive } from '../replay/archive.ts'
+import { choosePoint } from '../replay/point.ts'
+import { localData } from '../replay/replayed.ts'
 import type { Session } from '../../../session/session.ts'
 import { confirmReplacing, reportUndo } from './confirm-replacing.ts'
-import { chooseBackup } from './newest-backup.ts'
 import { checkHostsAreFree, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
 import type { Given, Source } from './source.ts'
@@ -60,25 +62,30 @@ export async function planRestore(
   refuse(session, checkNoneLost(lost, found.observed, namedInventory(options)))
   const local = await given.file?.(session)
   warnOfCount(session, now.gone)
-  const lineFor = (from: string | undefined, replacing = replaces): string =>
-    `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${from === undefined ? '--latest' : quoteFileName(from)}${local?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
-  const word = local?.from ?? given.name
+  const lineFor = (words: string, replacing = replaces): string =>
+    `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${words}${local?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
+  const asked = wordsFor(local?.from, given, options)
   const named = namedGone(options)
-  const lines = { same: lineFor(word), replacing: lineFor(word, true) }
+  const lines = { same: lineFor(asked), replacing: lineFor(asked, true) }
 
   // The hosts come first, because fetching and testing a backup takes long.
   const ofHosts = await checkHosts(whole, found.observed, now, { named, present, ...lines })
   const isRefused = ofHosts.some(({ warning }) => warning !== true)
   const ofFile = isRefused && local !== undefined ? checkSnapshotFits(whole.cluster, local.snapshot) : []
   refuse(session, [...ofFile, ...ofHosts])
-  const source = local ?? (await backupOf(now, given.name, options))
+  const source = local ?? (await backupOf(now, given, options, asked))
   const { from, snapshot } = source
   const { revision = 0 } = snapshot
   const here = 'onHost' in snapshot ? undefined : snapshot
   const about = source.kind === 'file' ? { ...snapshot, file: from } : snapshot
-  const finish = lineFor(from)
+  const finish = lineFor(quoteFileName(from))
   const name = replaces ? replaceName : restoreName
-  const args = { from, sha256: here?.sha256, source: { label: from, file: here?.file, sha256: here?.sha256, revision } }
+  const args = {
+    from,
+    asked,
+    sha256: here?.sha256,
+    source: { label: from, file: here?.file, sha256: here?.sha256, revision },
+  }
   const record = await recordOf(whole, found, now, { name, finish, args })
   return {
     record,
@@ -92,7 +99,7 @@ export async function planRestore(
       let copy: Restoration['copy']
       const accept = async (uploaded?: HostFile): Promise<void> => {
         if (clusterId === undefined) return
-        if (here !== undefined && (source.kind === 'file' || !isRead(here))) await testFile(session, here, uploaded)
+        if (here !== undefined && (source.kind !== 'backup' || !isRead(here))) await testFile(session, here, uploaded)
         warnOfReplaced(session, record)
         copy = await confirmReplacing(now, source, options)
         await updateOlderPki(now)
@@ -154,10 +161,29 @@ function checkReached(
     })
 }
 
+/** The arguments that select the data. */
+function wordsFor(file: string | undefined, { name, copies, moment }: Given, options: RestoreOptions): string {
+  const word = file ?? name ?? copies?.directory
+  const { at, revision, journal } = options
+  return [
+    ...(word === undefined ? (moment === undefined ? ['--latest'] : []) : [quoteFileName(word)]),
+    ...(at === undefined ? [] : ['--at', quoteFileName(at)]),
+    ...(revision === undefined ? [] : ['--revision', revision]),
+    ...(journal === false ? ['--no-journal'] : []),
+  ].join(' ')
+}
+
 /** A resumed restore keeps its backup: newer ones may exist meanwhile, and the host that had it may be gone. */
-async function backupOf(now: Situation, name: string | undefined, options: RestoreOptions): Promise<Source> {
-  const { from, source, onHost } = now.settled ?? {}
-  if (from !== undefined && (name ?? from) === from && source !== undefined) {
+async function backupOf(
+  now: Situation,
+  { name, copies, moment }: Given,
+  options: RestoreOptions,
+  asked: string,
+): Promise<Source> {
+  const { session, settled } = now
+  const { from, source, onHost } = settled ?? {}
+  const isSame = asked === '--latest' || asked === settled?.asked || asked === quoteFileName(from ?? '')
+  if (from !== undefined && isSame && source !== undefined) {
     const { file, revision } = source
     if (file !== undefined && existsSync(file))
       return { from, kind: 'backup', snapshot: await readSnapshot(now.session, file) }
@@ -166,8 +192,20 @@ async function backupOf(now: Situation, name: string | undefined, options: Resto
       return { from, kind: 'backup', snapshot: { file: from, sizeBytes, totalSizeBytes: sizeBytes, revision, onHost } }
     }
   }
-  const backup = await chooseBackup(now.session, { name, clusterId: options.clusterId, presentId: now.clusterId })
-  return { from: backup.name, kind: 'backup', time: backup.time, snapshot: await backupData(now.session, backup) }
+  const choice = {
+    name,
+    moment,
+    clusterId: options.clusterId,
+    presentId: now.clusterId,
+    journal: options.journal !== false,
+  }
+  const point = await choosePoint(session, await openArchive(session, copies), choice)
+  const { backup, replay } = point
+  const local = await localData(session, point)
+  if (local === undefined)
+    return { from: backup.name, kind: 'backup', time: backup.time, snapshot: await backupData(session, backup) }
+  const time = replay === undefined ? backup.time : replay.timeMs && new Date(replay.timeMs).toISOString()
+  return { from: local.file, kind: 'prepared', ...(time && { time }), snapshot: local }
 }
 
 async function report(now: Situation, recorded: Restoration, source: Source, observed: ObservedState): Promise<void> {

@@ -16,22 +16,20 @@ import { isLarge } from '../on-hosts/stays-on-hosts.ts'
 import { checkRestore } from '../restore/checks.ts'
 import { withUpload } from '../restore/test-file.ts'
 import { withSession, type Session } from '../../../session/session.ts'
-import { chooseBackup } from './newest-backup.ts'
-import { withGiven, type Source } from './source.ts'
+import { openArchive } from '../replay/archive.ts'
+import { choosePoint } from '../replay/point.ts'
+import { localData, proveJournal, testPath } from '../replay/replayed.ts'
+import { withGiven, type Given, type GivenOptions, type Source } from './source.ts'
 
-export interface SnapshotTestOptions extends CommonOptions {
-  latest?: true
-  clusterId?: string
-  skipHashCheck?: true
-}
+export type SnapshotTestOptions = CommonOptions & GivenOptions
 
 /** Tests whether a snapshot can be restored, without touching the cluster. It makes the same checks as a restore. */
 export function snapshotTest(word: string | undefined, options: SnapshotTestOptions): Promise<ExitCode> {
   return toExitCode(options, () =>
-    withGiven(word, options, ({ file, name }) =>
+    withGiven(word, options, ({ file, ...given }) =>
       withSession({ command: 'snapshot test' }, options, async (session) => {
         const observed = await observeHosts(session)
-        if (file === undefined) await testBackup(session, observed, { name, clusterId: options.clusterId })
+        if (file === undefined) await testBackup(session, observed, given, options)
         else await testGiven(session, await file(session))
         warnOfV2Keys(session, observed)
         return exitCode.done
@@ -40,7 +38,10 @@ export function snapshotTest(word: string | undefined, options: SnapshotTestOpti
   )
 }
 
-async function testGiven(session: Session, { from, snapshot }: Source<SnapshotToRestore>): Promise<void> {
+async function testGiven(
+  session: Session,
+  { from, snapshot }: Pick<Source<SnapshotToRestore>, 'from' | 'snapshot'>,
+): Promise<void> {
   refuse(session, await checkRestore(session, { ...snapshot, file: from }, 'test'))
   session.emit({ type: 'note', message: await withUpload(session, snapshot, (tested) => testRestore(session, tested)) })
 }
@@ -48,12 +49,27 @@ async function testGiven(session: Session, { from, snapshot }: Source<SnapshotTo
 async function testBackup(
   session: Session,
   observed: ObservedState,
-  choice: { name: string | undefined; clusterId: string | undefined },
+  { copies, moment, name: named }: Given,
+  { clusterId, journal = true }: GivenOptions,
 ): Promise<void> {
   const presentId = reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
-  const backup = await chooseBackup(session, { ...choice, presentId })
+  const archive = await openArchive(session, copies)
+  const point = await choosePoint(session, archive, { name: named, moment, clusterId, presentId, journal })
+  const { backup } = point
   const { name, host, suspect } = backup
-  session.emit({ type: 'note', message: await (isLarge(backup) ? testOnHost : testWithCopy)(session, backup) })
+  // Only this test is recorded as one of the backup.
+  if (copies === undefined && (moment === undefined || point.replay === undefined))
+    session.emit({ type: 'note', message: await (isLarge(backup) ? testOnHost : testWithCopy)(session, backup) })
+  if (copies !== undefined || point.replay !== undefined) {
+    const file = testPath(session)
+    try {
+      const snapshot = await localData(session, point, file)
+      if (snapshot !== undefined) await testGiven(session, { from: name, snapshot })
+    } finally {
+      rmSync(file, { force: true })
+    }
+  }
+  if (journal && (named === undefined || moment !== undefined)) await proveJournal(session, point)
   if (suspect !== null)
     throw new DeployError({
       host,

@@ -1,0 +1,33 @@
+# Copies the journal with `copyWith`: each closed segment once, under its name. The open one grows with each run, so its copy replaces an
+# earlier one. It takes turns between two names, because a copy that is cut off must not be the only one.
+
+# shellcheck disable=SC2031,SC2034,SC2154 # The settings file, segments.sh and save.sh set and use variables
+# A copy that hangs must not prevent the next runs.
+quietly() { timeout $((60 + $(stat -c %s "$file") / 100000)) "$@"; }
+
+copy_journal() {
+  segments "$folder" >"$work/all"
+  # The list forgets the segments that were removed.
+  { grep -sxFf "$work/all" "$journal/copied" || :; } >"$work/copied"
+  mv -f "$work/copied" "$journal/copied"
+  deadline=$(($(date +%s) + 60))
+  # shellcheck disable=SC2013 # The names have no spaces
+  for segment in $(grep -vxFf "$journal/copied" "$work/all"); do
+    if [ "$segment" = "$newest" ] && ! is_full "$segment"; then copy_open; continue; fi
+    # The next run must not come late because many copies are left.
+    [ "$(date +%s)" -le "$deadline" ] || return 0
+    [ ! -e "$journal/$segment" ] || copy_beside "$journal/$segment" "$cluster-$segment"
+    echo "$segment" >>"$journal/copied"
+  done
+  touch "$journal/all-copied"
+}
+
+copy_open() {
+  read_name "$newest"
+  turn=b copied_last=''
+  [ ! -e "$journal/open-copy" ] || read -r turn copied_last <"$journal/open-copy" || :
+  [ "$s_after" != "$s_last" ] && [ "$copied_last" != "$s_last" ] || return 0
+  if [ "$turn" = a ]; then turn=b; else turn=a; fi
+  copy_beside "$journal/$newest" "$cluster-$cluster_id-open-$turn-$node.journal.gz"
+  echo "$turn $s_last" >"$journal/open-copy"
+}

@@ -1,0 +1,115 @@
+# Saves all changes since the last run, and the time. Its timer starts it; it opens no port and ends after each run. The argument is the
+# settings file of the backups. read/contents.ts describes what a segment contains.
+
+# shellcheck disable=SC1090,SC2034,SC2154 # The settings file sets and uses variables
+set -eu
+umask 077
+. "$1"
+. ../../backups/job/common.sh
+. ../../backups/info/catalog.sh
+. ../../backups/job/space.sh
+. ../../backups/job/retention.sh
+. ../../backups/job/members.sh
+. ../../backups/job/copy.sh
+. ../../backups/job/metrics.sh
+. ./watch.sh
+. ./copy.sh
+
+fail() { echo "journal failed: $1" >&2; exit 1; }
+is_full() { [ "$(stat -c %s "$journal/$1")" -ge 4194304 ]; }
+
+# Sets `last` to the revision that is saved, and `open` to the segment that this run continues, if there is one.
+find_end() {
+  open=''
+  while newest=$(segments "$folder" | tail -n 1); [ "$newest" ] && ! is_intact "$folder" "$newest"; do
+    echo "$newest does not match its checksum, and was set aside" >&2
+  done
+  if [ "$newest" ]; then
+    last=$s_last
+    [ "$last" -le "$target" ] || fail "${from%%=*} has only revision $target, but $journal has $last; to check its data: etcd-deploy status --deep"
+    is_full "$newest" || { [ "$s_after" != "$s_last" ] && [ $((now - s_from)) -ge 3600 ]; } || open=$newest
+    return 0
+  fi
+  last=$target base=$(newest_good "$folder")
+  [ "$base" ] || return 0
+  read_info "$folder/$base"
+  # For each thousand revisions that it sends, a member reads all the rest again, and applies no writes meanwhile.
+  if [ "$i_revision" -gt 0 ] && [ "$i_revision" -lt "$target" ] && [ $((target - i_revision)) -le 100000 ]; then last=$i_revision; fi
+}
+
+# On a disk without the data, the reserve has no room for the next backup, which matters more than the journal.
+keep_reserve() {
+  needed=$(reserve_in "$directory" "$(database_size)")
+  shares_disk "$directory" || needed=$((needed + $(database_size)))
+  [ "$(free_in "$directory")" -lt "$needed" ] || return 0
+  exec 7<"$directory"
+  code=0; flock -n 7 2>/dev/null || code=$?
+  [ "$code" != 1 ] || fail "a backup or its test needs the free space in $directory"
+  give_up_until "$needed"
+  exec 7<&-
+  [ "$(free_in "$directory")" -ge "$needed" ] || fail "$(($(free_in "$directory") / 1024)) MiB free for $directory, $((needed / 1024)) MiB must stay free"
+}
+
+# The segment is written again, because a crash in the middle of an append would damage all later runs. gzip reads joined files as one.
+save() {
+  while [ "$last" -lt "$target" ]; do
+    read_changes
+    [ "$compacted" ] || break
+    [ "$compacted" -gt "$last" ] || fail "${from%%=*} has refused the watch from revision $last"
+    echo "revisions $((last + 1)) to $compacted were compacted before this host could save them" >&2
+    open='' last=$compacted
+    [ "$target" -ge "$last" ] || target=$last now_ms=$(date +%s%3N)
+  done
+  now=$((now_ms / 1000)) after=$last began=$now
+  if [ "$open" ]; then read_name "$open"; after=$s_after began=$s_from; fi
+  {
+    if [ "$open" ]; then cat "$journal/$open"; else echo "#journal 1 $cluster_id $after" | gzip; fi
+    if [ "$last" -lt "$target" ]; then print_leases | gzip; cat "$work/changes"; fi
+    echo "#mark $now_ms $target" | gzip
+  } >"$work/new"
+  rm -f "$work/changes"
+  keep_reserve
+  sync "$work/new"
+  newest=$cluster_id-$after-$target-$began-$now-$(sum_of "$work/new")-$node.journal.gz
+  mv "$work/new" "$journal/$newest"
+  sync "$journal"
+  [ -z "$open" ] || rm -f "$journal/$open"
+  [ "$last" = "$target" ] || echo "saved revisions $((last + 1)) to $target from ${from%%=*}"
+}
+
+# This host cannot know what the others have. Gaps cause at most as many backups as the timer does, so they cannot push out all older ones.
+close_gap() {
+  gap=$(gap_after_backup "$folder")
+  [ "$gap" ] && [ "$(systemctl show "$backup_unit" -p ActiveState)" != ActiveState=activating ] || return 0
+  since=$((now - $(time_of "$journal/backup-started")))
+  [ "${since#-}" -ge "$backup_every" ] || return 0
+  touch "$journal/backup-started"
+  echo "this host lacks revisions $gap, so it starts a new backup"
+  systemctl start --no-block "$backup_unit" || echo "$backup_unit could not be started" >&2
+}
+
+time_of() { stat -c %Y "$1" 2>/dev/null || echo 0; }
+journal_metrics() { # directory of one cluster
+  metric=etcd_deploy_host_journal_timestamp_seconds s_to=0
+  echo "# HELP $metric The time up to which this host has saved the journal, and up to which it has copied it; 0 for never."
+  echo "# TYPE $metric gauge"
+  newest=$(segments "$1" | tail -n 1)
+  [ -z "$newest" ] || read_name "$newest"
+  echo "$metric{etcd_cluster=\"$cluster\",member=\"$node\",kind=\"saved\"} $s_to"
+  echo "$metric{etcd_cluster=\"$cluster\",member=\"$node\",kind=\"copied\"} $(time_of "$1/journal/all-copied")"
+}
+
+metrics=${metrics%-backup.prom}-journal.prom folder=$(present_folder) work=''
+trap '[ -z "$work" ] || rm -rf "$work"; write_metrics "$folder" journal_metrics' EXIT
+trap 'exit 1' HUP INT TERM
+find_member
+folder=$directory/$cluster_id now=$((now_ms / 1000))
+journal=$folder/journal
+work=$journal/.work
+rm -rf "$work"
+mkdir -p "$work"
+keep_reserve
+find_end
+save
+close_gap
+if [ "$copies" ]; then copy_journal; fi

@@ -1,0 +1,44 @@
+# Reads changes from a member into the directory `work`.
+
+# shellcheck disable=SC2034,SC2154 # The settings file, members.sh and save.sh set and use variables
+# Sets `from`, `cluster_id`, and the mark: the cluster has reached the revision `target` by the time `now_ms`.
+find_member() {
+  trouble=''
+  for from in $node=$own $others; do
+    call "$from" 5 get etcd-deploy/any --keys-only -w json || { trouble=$trouble$answer; continue; }
+    now_ms=$(date +%s%3N) target=$(number revision) cluster_id=$(/usr/bin/printf '%x' "$(number cluster_id)")
+    return 0
+  done
+  fail "no member answers: $(cause "$trouble")"
+}
+
+# Reads the revisions after `last` up to `target`. If they are compacted, sets `compacted` instead. The watch begins one revision early,
+# because etcd accepts the revision of its last compaction, but may have removed the deletions in it (etcd-io/etcd#18089).
+read_changes() {
+  count=$((target - last))
+  # A watch never ends by itself. timeout passes the signal on to all processes of the login, too.
+  sh -c 'echo $$; exec "$@"' sh timeout $((60 + count / 100 + $(database_size) / 1024)) "$etcdctl" --endpoints="${from#*=}" \
+    --dial-timeout=3s watch '' --prefix --rev="$last" -w json </dev/null 2>"$work/errors" |
+    { read -r watch; sed "/\"mod_revision\":${target}[,}]/q" || :; kill "$watch" 2>/dev/null || :; } |
+    gzip -1 >"$work/changes" || fail "cannot write to $work"
+  # Keys and values are in base64, so they contain none of these characters.
+  gzip -dc "$work/changes" | tr ',{}' '[\n*]' | grep -E '^"(mod_revision|lease|CompactRevision)":[1-9]' | uniq >"$work/fields"
+  compacted=$(sed -n 's/^"CompactRevision"://p' "$work/fields")
+  [ -z "$compacted" ] || return 0
+  # Each revision has at least one event. Some releases can lose events.
+  reached=$(sed -n 's/^"mod_revision"://p' "$work/fields" | uniq | sed -n "/^$((last + 1))\$/,\$p" | sed -n "${count}p")
+  [ "$reached" = "$target" ] ||
+    fail "the watch of ${from%%=*} did not report all revisions from $((last + 1)) to $target: $(cause "$(cat "$work/errors")")"
+}
+
+# Events have no TTL. Each lease costs a call, so this ends after five seconds, and a replay gives the others a default.
+print_leases() {
+  sed -n 's/^"lease"://p' "$work/fields" | sort -ru | while read -r lease; do printf '%016x\n' "$lease"; done >"$work/leases"
+  [ -s "$work/leases" ] && call "$from" 5 lease list || return 0
+  deadline=$(($(date +%s) + 5))
+  for lease in $(printf '%s\n' "$answer" | grep -xFf "$work/leases" | sort -r); do
+    [ "$(date +%s)" -le "$deadline" ] && call "$from" 5 lease timetolive "$lease" -w json || break
+    ttl=$(number granted-ttl)
+    [ "${ttl:-0}" = 0 ] || echo "#lease $lease $ttl"
+  done
+}

@@ -1,0 +1,4 @@
+/** The age from which `status` and the alerts report the journal. A restart or a busy minute must not do that. */
+export function allowedLagS(journalS: number): number {
+  return Math.max(300, 3 * journalS)
+}

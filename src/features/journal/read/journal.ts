@@ -1,0 +1,80 @@
+import { DeployError } from '../../../base/errors.ts'
+import type { KeyEvent } from '../../../etcd/kv/model.ts'
+import type { TimeMark } from '../../../etcd/moment.ts'
+import { eventsIn, leaseIn, linesOf } from './contents.ts'
+import { BrokenSegment, type Segment, type SegmentStore } from './segment.ts'
+import { spansOf, type Span } from './spans.ts'
+
+/** The merged segments of one cluster ID. */
+export class Journal {
+  readonly segments: readonly Segment[]
+  /** The ranges of revisions without a gap, the oldest first. */
+  readonly spans: readonly Span[]
+  readonly #store: SegmentStore
+
+  constructor(segments: readonly Segment[], store: SegmentStore) {
+    this.segments = segments
+    this.spans = spansOf(segments)
+    this.#store = store
+  }
+
+  /** Reads the marks around a time or a range of revisions, or all. */
+  marks(near?: { timeMs: number } | Span): Promise<TimeMark[]> {
+    if (near === undefined) return this.#store.marks(this.segments)
+    if ('from' in near)
+      return this.#store.marks(this.segments.filter(({ after, last }) => last >= near.from - 1 && after <= near.to))
+    const around = [...Map.groupBy(this.segments, ({ node }) => node).values()].flatMap((own) => {
+      // The times in names are rounded down to seconds.
+      const earlier = own.filter(({ toMs }) => toMs + 1000 <= near.timeMs).toSorted((a, b) => b.toMs - a.toMs)
+      const later = own.filter(({ fromMs }) => fromMs > near.timeMs).toSorted((a, b) => a.fromMs - b.fromMs)
+      const during = own.filter(({ fromMs, toMs }) => fromMs <= near.timeMs && toMs + 1000 > near.timeMs)
+      return [...earlier.slice(0, 1), ...during, ...later.slice(0, 1)]
+    })
+    return this.#store.marks(around)
+  }
+
+  /** Yields whole revisions in their order, `from` and `to` included. If a segment is damaged, that of another host takes its place. */
+  async *events(from: number, to: number, onLease?: (id: bigint, ttlS: number) => void): AsyncGenerator<KeyEvent[]> {
+    const broken = new Map<Segment, string>()
+    for (let reached = from - 1; reached < to;) {
+      const [segment] = this.segments
+        .filter((each) => each.after <= reached && reached < each.last && !broken.has(each))
+        .toSorted((a, b) => b.last - a.last)
+      if (segment === undefined) throw gapAfter(reached, broken)
+      const end = Math.min(to, segment.last)
+      try {
+        for await (const line of linesOf(await this.#store.bytes(segment))) {
+          const lease = leaseIn(line)
+          if (lease !== undefined) onLease?.(lease.id, lease.ttlS)
+          const events = eventsIn(line).filter(({ modRevision }) => modRevision > reached && modRevision <= end)
+          reached = lastOf(events, reached)
+          if (events.length > 0) yield events
+          if (reached === end) break
+        }
+        if (reached < end) throw new BrokenSegment(`it ends at revision ${reached}`)
+      } catch (error) {
+        if (!(error instanceof BrokenSegment)) throw error
+        broken.set(segment, error.message)
+      }
+    }
+  }
+}
+
+/** Each revision has at least one event. */
+function lastOf(events: readonly KeyEvent[], before: number): number {
+  let last = before
+  for (const { modRevision } of events) {
+    if (modRevision !== last && modRevision !== last + 1) throw new BrokenSegment(`it lacks revision ${last + 1}`)
+    last = modRevision
+  }
+  return last
+}
+
+function gapAfter(reached: number, broken: ReadonlyMap<Segment, string>): DeployError {
+  return new DeployError({
+    code: 'journal-gap',
+    message: `the journal has no intact segment with revision ${reached + 1}`,
+    answered: [...broken].map(([{ file }, cause]) => `${file}: ${cause}`).join('\n') || undefined,
+    next: [`it is complete up to --revision ${reached}`, 'to see what can be restored: etcd-deploy backup list'],
+  })
+}

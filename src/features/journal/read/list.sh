@@ -1,0 +1,15 @@
+# Prints the cause if the last run has failed, then for each cluster ID the revision of the newest good backup, the time of the last complete
+# copy, and the segments. Arguments: the directory of the backups, the unit of the journal.
+
+. ../../backups/info/catalog.sh
+if [ "$(systemctl show "$2" -p ActiveState)" = ActiveState=failed ]; then
+  cause=$(journalctl -u "$2" -n 8 --no-pager -o cat | sed -n 's/^journal failed: //p' | tail -n 1)
+  echo "failed ${cause:-see journalctl -u $2}"
+fi
+for folder in "$1"/*; do
+  [ -d "$folder/journal" ] || continue
+  base=$(newest_good "$folder")
+  if [ "$base" ]; then read_info "$folder/$base"; echo "backup ${folder##*/} $i_revision"; fi
+  [ ! -e "$folder/journal/all-copied" ] || echo "copied ${folder##*/} $(stat -c %Y "$folder/journal/all-copied")"
+  find "$folder/journal" -ignore_readdir_race -maxdepth 1 -name '*.journal.gz' -printf 'segment %s %f\n'
+done

@@ -1,0 +1,125 @@
+import { DeployError } from '../../../base/errors.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import type { Session } from '../../../session/session.ts'
+import { markIn } from './contents.ts'
+import { Journal } from './journal.ts'
+import { BrokenSegment, segmentOf, verified, type Segment, type SegmentStore } from './segment.ts'
+
+type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
+
+/** The journal on one host, of all cluster IDs. */
+export interface HostJournal {
+  host: string
+  segments: Segment[]
+  /** By cluster ID: the revision of the newest good backup, and the last time at which all was copied. */
+  backups: ReadonlyMap<string, number>
+  copiedS: ReadonlyMap<string, number>
+  /** The cause, if the last run has failed. */
+  failed?: string | undefined
+  notListed?: string
+}
+
+/** The journal of a cluster on all hosts that can be reached. Without `backup.journal`, it is empty. */
+export async function openJournal(session: Context & Pick<Session, 'emit'>, clusterId: string): Promise<Journal> {
+  const segments = (await readSegments(session)).filter((segment) => segment.clusterId === clusterId)
+  return new Journal(segments, storeOf(session))
+}
+
+/** Warns about hosts whose journal cannot be listed. */
+export async function readSegments(session: Context & Pick<Session, 'emit'>): Promise<Segment[]> {
+  const hosts = await readHostJournals(session)
+  for (const { host, notListed } of hosts)
+    if (notListed !== undefined) session.emit({ type: 'warning', host, message: notListedText(notListed) })
+  return hosts.flatMap(({ segments }) => segments)
+}
+
+export function notListedText(cause: string): string {
+  return `its journal could not be listed: ${cause}`
+}
+
+export function readHostJournals(context: Context): Promise<HostJournal[]> {
+  const { cluster, connections, signal } = context
+  if (cluster.backup?.journalS === undefined) return Promise.resolve([])
+  const script = { text: list, args: [cluster.backup.directory, journalUnit(cluster)] }
+  const options = { what: 'list the journal', signal, timeoutMs: 30_000 }
+  return Promise.all(
+    connectedHosts(context).map(async (host) => {
+      const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options).catch(
+        asResult(signal),
+      )
+      return { ...parseListing(host, stdout), ...(code !== 0 && { notListed: stderr.trim().split('\n').at(-1) ?? '' }) }
+    }),
+  )
+}
+
+export function journalUnit({ service }: Pick<Cluster, 'service'>): string {
+  return `${service.name}-backup-journal.service`
+}
+
+export function connectedHosts({ connections }: Pick<Session, 'connections'>): string[] {
+  return [...connections].flatMap(([name, { kind }]) => (kind === 'connected' ? [name] : []))
+}
+
+/** Other hosts have the journal too, so a lost connection is only a failure of this one. */
+export function asResult(signal: AbortSignal): (error: unknown) => { code: number; stdout: string; stderr: string } {
+  return (error) => {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    return { code: -1, stdout: '', stderr: error.message }
+  }
+}
+
+/** Parses the output of list.sh. */
+export function parseListing(host: string, output: string): HostJournal {
+  const lines = (kind: string): string[][] =>
+    [...output.matchAll(new RegExp(`^${kind} (\\S+) (\\S+)$`, 'gm'))].map((match) => match.slice(1))
+  const numbers = (kind: string) => new Map(lines(kind).map(([id = '', number]) => [id, Number(number)]))
+  const segments = lines('segment').flatMap(([size, name = '']) => segmentOf(name, Number(size)) ?? [])
+  return {
+    host,
+    // The node may have had another name.
+    segments: segments.map((segment) => ({ ...segment, node: host })),
+    backups: numbers('backup'),
+    copiedS: numbers('copied'),
+    failed: /^failed (.*)$/m.exec(output)?.[1],
+  }
+}
+
+function storeOf({ cluster, connections, signal }: Context): SegmentStore {
+  const send = (
+    what: 'bytes' | 'marks',
+    first: Segment,
+    all: readonly Segment[],
+    stdoutTo?: (chunk: Uint8Array) => void,
+  ) => {
+    const names = all.flatMap(({ clusterId, after, file }) => [`${clusterId}-${after}-`, file])
+    const args = [`${cluster.backup?.directory}/${first.clusterId}/journal`, what, ...names]
+    const options = {
+      what: 'read the journal',
+      signal,
+      timeoutMs: 60_000 + 1000 * all.length,
+      ...(stdoutTo && { stdoutTo }),
+    }
+    return runScript(hostOf(connections, first.node), { text: sending, args }, options).catch(asResult(signal))
+  }
+  return {
+    async bytes(segment) {
+      const chunks: Buffer[] = []
+      const { code, stderr } = await send('bytes', segment, [segment], (chunk) => chunks.push(Buffer.from(chunk)))
+      if (code !== 0) throw new BrokenSegment(stderr.trim())
+      const output = Buffer.concat(chunks)
+      const end = output.indexOf('\n')
+      return verified(output.toString('utf8', 0, end), output.subarray(end + 1))
+    },
+    async marks(segments) {
+      const ofHosts = [...Map.groupBy(segments, ({ node }) => node).values()]
+      const results = await Promise.all(ofHosts.flatMap((own) => (own[0] ? [send('marks', own[0], own)] : [])))
+      return results.flatMap(({ stdout }) => stdout.split('\n').flatMap((line) => markIn(line) ?? []))
+    },
+  }
+}
+
+const list = shellFile(import.meta.url, './list.sh')
+const sending = shellFile(import.meta.url, './send.sh')

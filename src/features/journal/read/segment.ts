@@ -1,0 +1,48 @@
+import { createHash } from 'node:crypto'
+
+import type { TimeMark } from '../../../etcd/moment.ts'
+
+/** A file of the journal. job/segments.sh reads the same names. */
+export interface Segment {
+  /** On a host, its name. In a directory of copies, its path. */
+  file: string
+  /** The host that has saved it. */
+  node: string
+  clusterId: string
+  /** It has the revisions after this one, up to `last`. The two are equal if the cluster was idle. */
+  after: number
+  last: number
+  /** The times of its first and its last run. */
+  fromMs: number
+  toMs: number
+  sizeBytes: number
+}
+
+/** The hosts, or a directory of copies. */
+export interface SegmentStore {
+  /** Throws `BrokenSegment`. */
+  bytes(segment: Segment): Promise<Buffer>
+  /** Leaves out what cannot be read. */
+  marks(segments: readonly Segment[]): Promise<TimeMark[]>
+}
+
+/** A segment cannot be read, is damaged or lacks revisions. The message says why. */
+export class BrokenSegment extends Error {}
+
+/** The name of a copy begins with the name of the cluster. */
+const named =
+  /(?:^|[-/])([0-9a-f]{1,16})-(\d{1,15})-(\d{1,15})-(\d{1,11})-(\d{1,11})-([0-9a-f]{16})-([^/]+)\.journal\.gz$/
+
+export function segmentOf(file: string, sizeBytes: number): Segment | undefined {
+  const [, clusterId, after, last, from, to, , node] = named.exec(file) ?? []
+  if (clusterId === undefined || node === undefined) return undefined
+  const [fromMs, toMs] = [1000 * Number(from), 1000 * Number(to)]
+  return { file, node, clusterId, after: Number(after), last: Number(last), fromMs, toMs, sizeBytes }
+}
+
+/** The copy of an open segment has no checksum in its name, but gzip has one for each run. */
+export function verified(file: string, bytes: Buffer): Buffer {
+  const sum = named.exec(file)?.[6]
+  if (sum === undefined || createHash('sha256').update(bytes).digest('hex').startsWith(sum)) return bytes
+  throw new BrokenSegment('it does not match its checksum')
+}

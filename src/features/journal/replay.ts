@@ -1,0 +1,89 @@
+import { createWriteStream, renameSync, rmSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+
+import { DeployError } from '../../base/errors.ts'
+import { changeRecords } from '../../etcd/snapshot/changes.ts'
+import { writeContinued } from '../../etcd/snapshot/continued-file.ts'
+import { claimPart } from '../../session/transfer/part-files.ts'
+import type { Journal } from './read/journal.ts'
+
+/** The TTL of a lease that had ended before a host could ask for it. */
+export const defaultTtlS = 60
+
+export interface Replay {
+  /** A verified snapshot, and the revision that a member with its data has. */
+  base: { file: string; revision: number }
+  journal: Journal
+  /** Later than that of `base`. */
+  revision: number
+  /** Replaced if it exists. */
+  file: string
+  signal: AbortSignal
+  /** Receives the bytes of the changes that were read. */
+  onProgress?: (done: number, total: number) => void
+}
+
+/**
+ * Writes the snapshot that the cluster would have given at a later revision. The events of a watch are the records that etcd stores, so no
+ * etcd takes part: it would need a round trip for each revision, and let leases expire meanwhile. Returns the number of leases with the default TTL.
+ */
+export async function replayJournal({ base, journal, revision, file, signal, onProgress }: Replay): Promise<number> {
+  const ttls = new Map<bigint, number>()
+  async function* records(): AsyncGenerator<Buffer> {
+    let doneBytes = 0
+    for await (const events of journal.events(base.revision + 1, revision, (id, ttlS) => ttls.set(id, ttlS))) {
+      const bytes = changeRecords(events)
+      const share = ((events.at(-1)?.modRevision ?? revision) - base.revision) / (revision - base.revision)
+      doneBytes += bytes.length
+      onProgress?.(doneBytes, Math.round(doneBytes / share))
+      yield bytes
+    }
+  }
+  const { path: changes } = await claimPart(dirname(file), 'changes', false)
+  const { path: part } = await claimPart(dirname(file), 'replay', false)
+  try {
+    await pipeline(records, createWriteStream(changes, { mode: 0o600, flags: 'wx' }), { signal })
+    const result = await writeContinued(
+      { base: base.file, changes, file: part },
+      { revision, ttls, defaultTtlS },
+      signal,
+    )
+    if ('misfit' in result) throw misfit(base.file, result.misfit)
+    renameSync(part, file)
+    return result.defaultLeases
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
+    throw new DeployError({
+      message: `the replay cannot write ${file}`,
+      answered: (error as Error).message,
+      next: `make room in ${dirname(file)} for the database and the unpacked journal, then run the same command again`,
+    })
+  } finally {
+    for (const path of [changes, part]) rmSync(path, { force: true })
+  }
+}
+
+function misfit(base: string, revision: number): DeployError {
+  return new DeployError({
+    code: 'journal-differs',
+    message: `revision ${revision} of the journal does not follow from ${basename(base)} and the revisions before it`,
+    tried: 'compare the version of each changed key with the one that it had before',
+    next: [
+      'a member had damaged data, or its watch has lost an event: use an earlier --revision or another backup',
+      'to see what can be restored: etcd-deploy backup list',
+    ],
+  })
+}
+
+/** A rough estimate for a slow controller, without the transfer of the backup. */
+export function replaySeconds(
+  { segments }: Journal,
+  base: { revision: number; sizeBytes: number },
+  to: number,
+): number {
+  const needed = segments.filter(({ after, last }) => last > base.revision && after < to)
+  const hosts = new Set(needed.map(({ node }) => node)).size
+  const packedBytes = needed.reduce((sum, { sizeBytes }) => sum + sizeBytes / hosts, 0)
+  return Math.ceil((to - base.revision) / 10_000 + packedBytes / 5e6 + base.sizeBytes / 20e6)
+}

@@ -1,0 +1,103 @@
+import { reachedHosts } from '../../observe/state.ts'
+import { unixSeconds, type StatusFacts, type StatusSection, type StatusWarning } from '../../session/status-section.ts'
+import { markedLine } from '../../ui/marked-line.ts'
+import { ageText, secondsText } from '../../ui/units.ts'
+import { allowedLagS } from './lag.ts'
+import { journalUnit, notListedText, readHostJournals, type HostJournal } from './read/on-hosts.ts'
+import { reachFrom, spansOf } from './read/spans.ts'
+import { journalFailed } from './save-now.ts'
+
+/** The journal of this cluster on all hosts together. */
+export interface JournalStatus {
+  /** The interval `backup.journal`. */
+  everySeconds: number
+  /** The newest revision that is saved, and when the cluster had it (RFC 3339). Null before the first run. */
+  revision: number | null
+  time: string | null
+  ageSeconds: number | null
+  /** True if no host has saved it for three intervals, and at least five minutes. */
+  lags: boolean
+  /** True if no host has copied it for as long. False without `copyWith`. */
+  copyLags: boolean
+  /** Revisions after the newest backup that no host has. A restore cannot go beyond them. */
+  gap: { from: number; to: number } | null
+}
+
+interface Json {
+  journal?: JournalStatus
+}
+
+export const journalSection: StatusSection<Json, HostJournal[]> = {
+  read: readHostJournals,
+  evaluate(facts, hosts = []) {
+    const everyS = facts.cluster.backup?.journalS
+    if (everyS === undefined || hosts.length === 0) return { json: {} }
+    return { json: { journal: journalStatus(facts, hosts, everyS) }, warnings: hosts.flatMap(warningsOf) }
+  },
+  needsAttention: ({ journal }) => journal !== undefined && (journal.lags || journal.copyLags || journal.gap !== null),
+  lines({ journal }, colors) {
+    if (journal === undefined) return []
+    const { everySeconds, lags, copyLags, gap } = journal
+    const problems = [
+      lags && `the journal lags: the hosts should save it every ${ageText(everySeconds)}`,
+      copyLags && !lags && 'the copies of the journal lag',
+      gap !== null && `the journal lacks revisions ${gap.from} to ${gap.to}, so later writes cannot be restored`,
+    ].flatMap((text) => (text === false ? [] : [markedLine('!', null, text, colors)]))
+    const next = '    to save a backup and the journal, and see why that fails: etcd-deploy backup now'
+    return problems.length === 0 ? [] : [...problems, next]
+  },
+  summary({ journal }) {
+    if (journal === undefined) return undefined
+    const { ageSeconds, revision } = journal
+    if (ageSeconds === null) return 'no journal of this cluster yet'
+    return `journal up to revision ${revision}, ${ageSeconds < 120 ? secondsText(1000 * ageSeconds) : ageText(ageSeconds)} old`
+  },
+  metrics: [
+    {
+      name: 'etcd_deploy_journal_timestamp_seconds',
+      help: 'The time up to which the journal is saved; 0 for never.',
+      samples: ({ journal }) =>
+        journal === undefined ? [] : [[{ kind: 'saved' }, journal.time === null ? 0 : unixSeconds(journal.time)]],
+    },
+  ],
+}
+
+function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everySeconds: number): JournalStatus {
+  const { cluster, observed, now } = facts
+  const clusterId = facts.clusterId ?? reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
+  const segments = hosts.flatMap((host) => host.segments).filter((segment) => segment.clusterId === clusterId)
+  const nowS = now.getTime() / 1000
+  // A clock that was wrong must not hide a lag.
+  const latest = (times: readonly number[]): number => highest(times.filter((timeS) => timeS <= nowS + 900))
+  const savedS = latest(segments.map(({ toMs }) => toMs / 1000))
+  const copiedS = latest(hosts.map((host) => host.copiedS.get(clusterId ?? '') ?? 0))
+  // New timers need time for their first run. Without timers, `status` reports drift.
+  const unit = `/etc/systemd/system/${journalUnit(cluster)}`
+  const installedS = Math.min(nowS, ...reachedHosts(observed).map(([, on]) => on.files.get(unit)?.modifiedS ?? nowS))
+  const isLate = (timeS: number): boolean => nowS - Math.max(timeS, installedS) > allowedLagS(everySeconds)
+  const revision = highest(segments.map(({ last }) => last))
+  const backup = highest(hosts.map(({ backups }) => backups.get(clusterId ?? '') ?? 0))
+  const reach = reachFrom(spansOf(segments), backup)
+  const resumes = segments.map(({ after }) => after).filter((after) => after > reach)
+  return {
+    everySeconds,
+    revision: savedS === 0 ? null : revision,
+    time: savedS === 0 ? null : new Date(1000 * savedS).toISOString().replace('.000', ''),
+    ageSeconds: savedS === 0 ? null : Math.max(0, Math.round(nowS - savedS)),
+    lags: isLate(savedS),
+    copyLags: cluster.backup?.copyWith !== undefined && isLate(copiedS),
+    gap:
+      backup === 0 || resumes.length === 0 ? null : { from: reach + 1, to: resumes.reduce((a, b) => Math.min(a, b)) },
+  }
+}
+
+function highest(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => Math.max(a, b), 0)
+}
+
+/** One failed run is no emergency: the next one catches up, and so do the other hosts. */
+function warningsOf({ host, failed, notListed }: HostJournal): StatusWarning[] {
+  const next = [`to try again: etcd-deploy backup now --on ${host}`]
+  if (notListed !== undefined) return [{ host, message: notListedText(notListed), next: [], needsAttention: true }]
+  return failed === undefined ? [] : [{ host, ...journalFailed(failed), next }]
+}

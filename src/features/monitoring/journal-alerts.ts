@@ -1,0 +1,23 @@
+import type { Cluster } from '../../inventory/model.ts'
+import { ageText } from '../../ui/units.ts'
+import { allowedLagS } from '../journal/api.ts'
+import type { Alert } from './alert.ts'
+import { queriesOf } from './queries.ts'
+
+/** The metrics of `status` are as old as the last run of its cron job, so the alerts wait longer than `status` does. */
+export function journalAlerts(cluster: Cluster): Alert[] {
+  const { journalS, copyWith } = cluster.backup ?? {}
+  if (journalS === undefined) return []
+  const { lastBackup } = queriesOf(cluster)
+  const lagS = allowedLagS(journalS)
+  const alert = (name: string, kind: 'saved' | 'copied'): Alert => ({
+    name,
+    summary: `the journal was not ${kind} in the last ${ageText(lagS)}`,
+    next: 'See the cause with etcd-deploy status, and try it: etcd-deploy backup now',
+    warning: [`time() - ${lastBackup(kind, 'journal')} > ${lagS}`, '10m'],
+  })
+  return [
+    alert('etcdJournalLags', 'saved'),
+    ...(copyWith === undefined ? [] : [alert('etcdJournalNotCopied', 'copied')]),
+  ]
+}

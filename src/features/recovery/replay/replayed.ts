@@ -1,0 +1,119 @@
+import { randomBytes } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { DeployError } from '../../../base/errors.ts'
+import { task } from '../../../engine/task.ts'
+import { presentKeysHashOf } from '../../../etcd/snapshot/continued-file.ts'
+import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
+import type { Session } from '../../../session/session.ts'
+import { countText } from '../../../ui/units.ts'
+import type { BackupJson } from '../../backups/api.ts'
+import { defaultTtlS, reachFrom, replayJournal, type Journal } from '../../journal/api.ts'
+import { readSnapshot, revisionOf } from '../restore/data.ts'
+import type { Archive } from './archive.ts'
+import type { Point, Replayed } from './point.ts'
+
+/** Makes a snapshot of a backup and its journal. It stays in the directory for snapshots, as a resumed restore needs it. */
+export async function replayed(
+  session: Session,
+  { archive, backup }: Point,
+  replay: Replayed,
+  file = join(session.state.snapshotFolder(), `${backup.name}-to-${replay.revision}.db`),
+): Promise<SnapshotToRestore> {
+  const { cluster, emit } = session
+  const defaults = await replayInto(session, archive, backup, { ...replay, file }).catch((error: unknown) => {
+    if (error instanceof DeployError && error.code.startsWith('journal-'))
+      error.next.push('for the backup alone, without --at and --revision: add --no-journal')
+    throw error
+  })
+  const snapshot = await readSnapshot(session, file)
+  if (defaults > 0)
+    emit({
+      type: 'note',
+      message: `the journal has no TTL for ${countText(defaults, 'lease')}, so ${defaultTtlS} s are used`,
+    })
+  if (snapshot.authEnabled === true || cluster.auth !== undefined)
+    emit({
+      type: 'warning',
+      message: `the journal has no users, roles and passwords, so they are those of ${backup.name} (${backup.time})`,
+      next: ['after a restore, repeat later changes; etcd-deploy up applies those of the inventory'],
+    })
+  return snapshot
+}
+
+/** A name for a replay that is only tested. */
+export function testPath({ state }: Session): string {
+  return join(state.snapshotFolder(), `replay.test-${randomBytes(4).toString('hex')}.db`)
+}
+
+/**
+ * Proves the journal between two backups: the earlier one with the journal must have the keys, values, revisions and leases of the later one.
+ * Takes the backup of the point and the next one, or else the one before it.
+ */
+export async function proveJournal(session: Session, { archive, backup, replay }: Point): Promise<void> {
+  const { emit, signal } = session
+  const journal = replay?.journal ?? (await archive.journal(backup.clusterId))
+  if (journal.spans.length === 0) return
+  const pair = pairAround(archive.backups, journal, backup)
+  if (pair === undefined)
+    return emit({
+      type: 'note',
+      message: 'the journal was not compared with a later backup: it joins no two backups here yet',
+    })
+  const [earlier, later] = pair
+  const file = testPath(session)
+  try {
+    const { revision, hash } = await archive.withFile(later, async (snapshot) => ({
+      revision: revisionOf(snapshot),
+      hash: await presentKeysHashOf(snapshot.file, signal),
+    }))
+    await replayInto(session, archive, earlier, { journal, revision, file })
+    const both = `at revision ${revision}, ${earlier.name} with the journal`
+    if ((await presentKeysHashOf(file, signal)) !== hash)
+      throw new DeployError({
+        code: 'journal-differs',
+        message: `${both} has other keys, values or revisions than ${later.name}`,
+        next: [
+          'compare the data of all members: etcd-deploy status --deep',
+          'then save new backups: etcd-deploy backup now',
+        ],
+      })
+    emit({ type: 'note', message: `${both} has the same keys, values and revisions as ${later.name}` })
+  } finally {
+    rmSync(file, { force: true })
+  }
+}
+
+function pairAround(
+  all: readonly BackupJson[],
+  { spans }: Journal,
+  backup: BackupJson,
+): [BackupJson, BackupJson] | undefined {
+  const own = all.filter(({ clusterId, suspect }) => clusterId === backup.clusterId && suspect === null)
+  const next = own.findLast(({ revision }) => revision > backup.revision)
+  if (next !== undefined && reachFrom(spans, backup.revision) >= next.revision) return [backup, next]
+  const before = own.find(({ revision }) => revision < backup.revision)
+  return before !== undefined && reachFrom(spans, before.revision) >= backup.revision ? [before, backup] : undefined
+}
+
+function replayInto(
+  { emit, signal }: Session,
+  archive: Archive,
+  backup: BackupJson,
+  { journal, revision, file }: Omit<Replayed, 'timeMs'> & { file: string },
+): Promise<number> {
+  return archive.withFile(backup, (snapshot) =>
+    task(emit, { id: 'replay', what: `replay the journal up to revision ${revision}` }, (onProgress) => {
+      const base = { file: snapshot.file, revision: revisionOf(snapshot) || backup.revision }
+      return replayJournal({ base, journal, revision, file, signal, onProgress })
+    }),
+  )
+}
+
+/** The local file with the data of a point. Undefined if it is a backup on a host, which need not pass the controller. */
+export async function localData(session: Session, point: Point, file?: string): Promise<SnapshotToRestore | undefined> {
+  const { archive, backup, replay } = point
+  if (replay !== undefined) return replayed(session, point, replay, file)
+  return archive.copies && archive.withFile(backup, (snapshot) => Promise.resolve(snapshot))
+}

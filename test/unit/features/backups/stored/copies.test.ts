@@ -1,0 +1,38 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { copiedBackups, copiesIn } from '../../../../../src/features/backups/api.ts'
+import { cluster } from '../../../observe/samples.ts'
+import { temporaryFolder } from '../../../steps/local-script.ts'
+
+const of = { ...cluster(), name: 'my-prod' }
+const [early, late] = ['2026-01-01T06-00-00Z-node-1', '2026-01-01T12-00-00Z-node-1']
+const info = 'revision=7\ncluster=my-prod\ncluster_id=abc\n'
+
+async function found(files: Record<string, string>): Promise<string[] | undefined> {
+  const directory = await temporaryFolder(onTestFinished)
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true })
+    writeFileSync(join(directory, name), text)
+  }
+  const copies = copiesIn(directory)
+  return copies && copiedBackups(of, copies).map(({ name, clusterId, revision }) => `${name} ${clusterId} ${revision}`)
+}
+
+// prettier-ignore
+test.each<[string, Record<string, string>, string[] | undefined]>([
+  ['the data of a member', { 'member/snap/db': '' }, undefined],
+  ['copies under {name}', { [`my-prod-${early}.db`]: '', [`my-prod-${early}.info`]: info }, [`${early} abc 7`]],
+  ['copies under their own name', { [`${early}.db`]: '', [`my-prod-${early}.info`]: info }, [`${early} abc 7`]],
+  ['a description with CRLF', { [`${early}.db`]: '', [`${early}.info`]: info.replaceAll('\n', '\r\n') }, [`${early} abc 7`]],
+  ['the directory of a host', { [`0123456789ab/${early}.db`]: '', [`0123456789ab/${early}.info`]: 'revision=7\n' }, [`${early} 0123456789ab 7`]],
+  ['copies without a journal', { [`my-prod-${early}.db`]: '', [`my-prod-${late}.db`]: '' }, [`${late} 0 0`, `${early} 0 0`]],
+  ['copies of two clusters', { [`my-prod-${early}.db`]: '', [`prod-${late}.db`]: '' }, [`${early} 0 0`]],
+  ['copies of a cluster that had another name', { [`prod-${late}.db`]: '' }, [`${late} 0 0`]],
+])('reads %s', async (_, files, expected) => {
+  expect(await found(files)).toEqual(expected)
+})
+
+test('does not guess between other clusters', async () => {
+  await expect(found({ [`a-${early}.db`]: '', [`b-${late}.db`]: '' })).rejects.toMatchObject({ exitCode: 2 })
+})
