@@ -14,13 +14,11 @@ export interface Report extends Results {
   steps?: readonly Steps[]
 }
 
-/** Returns the text for the terminal and for docs/speed.md. */
+/** Returns the text for the terminal and for bench/README.md. */
 export function reportText(report: Report): string {
-  const { date, machine, versions, rounds, measured, many, steps = [] } = report
-  const about = `${date.slice(0, 10)}, ${rounds} rounds on ${machine.cores} cores (${machine.processor}), controller and hosts together, Linux ${machine.kernel}`
-  const used = Object.entries(versions).map(([name, version]) => `${name} ${version}`)
+  const { measured, many, steps = [] } = report
   return [
-    `${about}; ${used.join(', ')}.`,
+    aboutText(report),
     ...section('Seconds: median (least–most)', secondsTable(measured)),
     ...section('Targets', verdictTable(report)),
     ...section('Cost on the controller, and bytes to and from each host', costTable(measured)),
@@ -32,11 +30,17 @@ export function reportText(report: Report): string {
   ].join('\n\n')
 }
 
+export function aboutText({ date, machine, versions, rounds }: Report): string {
+  const about = `${date.slice(0, 10)}, ${rounds} rounds on ${machine.cores} cores (${machine.processor}), controller and hosts together, Linux ${machine.kernel}`
+  const used = Object.entries(versions).map(([name, version]) => `${name} ${version}`)
+  return `${about}; ${used.join(', ')}.`
+}
+
 function section(title: string, text: string | undefined): string[] {
   return text === undefined ? [] : [`## ${title}`, text]
 }
 
-function secondsTable(measured: readonly Measured[]): string | undefined {
+export function secondsTable(measured: readonly Measured[]): string | undefined {
   if (measured.length === 0) return undefined
   const tools = [...new Set(measured.map(({ tool }) => tool))]
   const rows = Map.groupBy(measured, placeText)

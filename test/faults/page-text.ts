@@ -1,19 +1,19 @@
-import { nameOf } from './operation.ts'
-import { operations } from './operations.ts'
 import { notRun, type Outcome } from './run-trials.ts'
 
 /** `about` describes the run: commit, date, etcd version and machine. */
 export function pageText(outcomes: readonly Outcome[], about: readonly string[]): string {
-  const byOperation = Map.groupBy(outcomes, ({ trial }) => trial.operation)
-  const rows = operations.map(nameOf).map((name) => row(name, byOperation.get(name) ?? []))
   const failed = outcomes.filter(({ failure }) => failure !== undefined).length
-  const kills = sum(outcomes.filter(isChain).map(({ hits }) => hits.length))
-  const unstable = outcomes.some((outcome) => outcome.unstable !== undefined)
-    ? '\nAn unstable trial failed once, and passed when it was repeated alone.\n'
-    : ''
+  const [chains, others] = [outcomes.filter(isChain), outcomes.filter((each) => !isChain(each))]
+  const kills = chains.reduce((total, { hits }) => total + hits.length, 0)
+  const summary = [
+    `Killed: ${listOf(chains.map(({ trial }) => `\`${trial.operation.replace(/:.*/, '')}\``))}`,
+    `Other faults: ${listOf(others.map(({ trial }) => trial.fault))}`,
+    ...outcomes.flatMap(troubleOf),
+    ...about,
+  ]
   return `# Faults
 
-If a command is interrupted, run it again. The tests on this page do so on a cluster of three members, while clients write and read.
+If a command is interrupted, run it again. The fault tests do so on a cluster of three members, while clients write and read.
 In the end, all of this must hold:
 
 - The command succeeds. (A \`snapshot restore\` or \`recover\` that had already finished is refused, because the cluster exists then.)
@@ -31,7 +31,7 @@ A change that several hosts make in parallel counts once. \`check\` and \`backup
 a host works for them. Operations that form, replace or remove a cluster, or repair a damaged one, run without clients.
 
 Each other fault hits a few operations once: \`Ctrl-C\` on the controller, the others on a host. \`npm run test:release\` tries each fault
-on each operation, and each kill alone. Clusters of other sizes are not tried.
+on each operation, and each kill alone.
 
 ## Result
 
@@ -39,28 +39,19 @@ on each operation, and each kill alone. Clusters of other sizes are not tried.
 
 **${outcomes.length - failed} trials passed and ${failed} did not, with ${kills} kills.**
 
-| operation | kills | other faults | seconds |
-| --- | ---: | --- | ---: |
-${rows.join('\n')}
-${unstable}
-${about.map((line) => `- ${line}\n`).join('')}`
+${summary.map((line) => `- ${line}\n`).join('')}`
 }
 
-function row(name: string, outcomes: readonly Outcome[]): string {
-  const kills = outcomes.filter(isChain).map((chain) => `${chain.hits.length}${mark(chain)}`)
-  const others = outcomes.filter((each) => !isChain(each)).map((each) => `${each.trial.fault}${mark(each)}`)
-  return `| ${name} | ${kills.join(', ')} | ${others.join(', ')} | ${sum(outcomes.map(({ seconds }) => seconds))} |`
-}
-
-function mark({ failure, unstable }: Outcome): string {
-  if (failure !== undefined) return ` (**${failure === notRun ? notRun : 'failed'}**)`
-  return unstable === undefined ? '' : ' (unstable)'
+function troubleOf({ trial, failure, unstable }: Outcome): string[] {
+  const name = `${trial.operation} (${trial.fault})`
+  if (failure !== undefined) return [`**${failure === notRun ? 'Not run' : 'Failed'}:** ${name}`]
+  return unstable === undefined ? [] : [`Failed once, and passed when it was repeated alone: ${name}`]
 }
 
 function isChain({ trial }: Outcome): boolean {
   return trial.fault === 'kill'
 }
 
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, each) => total + each, 0)
+function listOf(names: readonly string[]): string {
+  return [...new Set(names)].toSorted().join(', ')
 }

@@ -54,14 +54,15 @@ test('a trial for which no time is left does not run, and does not pass', async 
   const outcomes = await runTrials(trials, running)
   expect(running.ran).toEqual([])
   expect(summaryText(outcomes)).toMatch(/^not run: .*\n0 passed, 3 failed$/s)
-  expect(pageText(outcomes, [])).toContain('| down | 0 (**not run**) |')
+  expect(pageText(outcomes, [])).toContain('- **Not run:** down (kill)\n')
 })
 
 test('the page shows kills, other faults, failures and unstable trials', async () => {
   const page = pageText(await runTrials(trials, twoLabs(failures)), ['Commit abc'])
   expect(page).toContain('**2 trials passed and 1 did not, with 4 kills.**')
-  expect(page).toContain('| restart | 2 (unstable) | frozen | 10 |')
-  expect(page).toContain('| down | 2 (**failed**) |  | 5 |')
+  expect(page).toContain('- Killed: `down`, `restart`\n- Other faults: frozen\n')
+  expect(page).toContain('passed when it was repeated alone: restart (kill)\n')
+  expect(page).toContain('- **Failed:** down (kill)\n')
   expect(page).toContain('- Commit abc\n')
 })
 
