@@ -1,12 +1,15 @@
 import {
+  backupTimers,
   caStages,
   certificates,
   configuration,
   definePlaybook,
   discardRollbackFiles,
+  etcdctl,
   rollingRestart,
   start,
   type CaStage,
+  type Playbook,
 } from 'etcd-deploy'
 
 const roll = [discardRollbackFiles, certificates, start, rollingRestart]
@@ -55,4 +58,10 @@ export function abortCa({ handedOut }: { handedOut: boolean }) {
     name: 'rotate-certs --ca',
     stages: caStages([handedOut ? { ...oldLeaves, pause } : oldLeaves, trustOld]),
   })
+}
+
+/** The certificates of a signer may lack localhost. Then `etcdctl` and the backups on a host must use another name of their member. */
+export function withLocalNames(playbook: Playbook): Playbook {
+  const stages = playbook.stages.map((stage) => ({ ...stage, steps: [...stage.steps, etcdctl, backupTimers] }))
+  return { ...playbook, stages }
 }

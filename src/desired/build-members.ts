@@ -21,6 +21,7 @@ import type { DesiredMember } from './state.ts'
 import { pushedVersion } from '../observe/pushed-version.ts'
 import type { Formation } from './formation.ts'
 import { desiredFeatureFiles } from './feature-files.ts'
+import { gatewayVariables } from './signed-certificates.ts'
 
 export interface WorkOut {
   cluster: Cluster
@@ -73,7 +74,10 @@ function desiredMember(
       token: formation.token,
       architecture,
       trust,
-      added: Object.fromEntries(additions.flatMap(({ environment }) => Object.entries(environment))),
+      added: {
+        ...gatewayVariables(cluster, store),
+        ...Object.fromEntries(additions.flatMap(({ environment }) => Object.entries(environment))),
+      },
       ...started,
     })
   const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)

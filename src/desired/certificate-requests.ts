@@ -4,7 +4,7 @@ import { layoutOf } from '../etcd/layout.ts'
 import { isAddress } from '../inventory/address.ts'
 import type { Cluster, Endpoints, Node } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
-import { bundleOf } from '../pki/certificate.ts'
+import { bundleOf, type Certificate } from '../pki/certificate.ts'
 import type { LeafRequest } from '../pki/leaf.ts'
 import { sansOf } from '../pki/sans.ts'
 import type { PkiStore, StoredLeaf } from '../pki/store.ts'
@@ -15,6 +15,7 @@ import { memberLeafName } from './certificate-names.ts'
 import { sourceAddresses, sourcesTowards } from '../observe/certificate-addresses.ts'
 import type { ReachedHost } from '../observe/state.ts'
 import { clientSubject } from './client-certificate.ts'
+import { isServerCaApart, serverChain } from './signed-certificates.ts'
 
 export type NamedRequest = Omit<LeafRequest, 'notBefore'> & {
   name: string
@@ -35,6 +36,8 @@ export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, Reache
     return (['server', 'peer'] as const).map((kind) => {
       // etcd's gateway connects to the client port with the server certificate.
       const all = [...names, ...admittingNames(cluster, kind === 'peer' ? 'peer' : 'client', names)]
+      // It uses the peer certificate instead if a signer signs only the servers.
+      if (kind === 'peer' && isServerCaApart(cluster, undefined)) all.push(...admittingNames(cluster, 'client', all))
       const request = { ...common, ...sansOf(all), kind, name }
       if (kind === 'server') return { ...request, cn, spare: spareNames(all, needed.server) }
       const allowedCns = allowedByAll(cluster.nodes, 'peer-cert-allowed-cn')
@@ -188,6 +191,7 @@ export function certificateFiles(
   const trust = trustBundles(store)
   const leaf = (name: string, kind: NamedRequest['kind']): StoredLeaf | undefined =>
     due.some((each) => each.name === name && each.kind === kind) ? undefined : store?.leaf(name, kind)
+  const servers = store === undefined ? trust.client : Buffer.from(bundleOf(store.trust().server))
   const crl = store?.crl() ?? standIn('revocation list')
   const name = memberLeafName(cluster, node.name)
   const members = { mode: 0o600, owner: user, group }
@@ -203,11 +207,17 @@ export function certificateFiles(
         certificate(at.peerCrl, crl, shared),
       ],
     },
-    pair('server certificate', leaf(name, 'server'), [at.serverCert, at.serverKey], [shared, members]),
+    pair(
+      'server certificate',
+      leaf(name, 'server'),
+      [at.serverCert, at.serverKey],
+      [shared, members],
+      serverChain(store, leaf(name, 'server')),
+    ),
     pair('peer certificate', leaf(name, 'peer'), [at.peerCert, at.peerKey], [shared, members]),
     {
       ...admin,
-      files: [certificate(at.adminCa, Buffer.concat([Buffer.from(dialed), trust.client]), admins), ...admin.files],
+      files: [certificate(at.adminCa, Buffer.concat([Buffer.from(dialed), servers]), admins), ...admin.files],
     },
   ]
 }
@@ -225,8 +235,9 @@ function pair(
   leaf: StoredLeaf | undefined,
   [certPath, keyPath]: [string, string],
   [certRights, keyRights]: [Rights, Rights],
+  chain: readonly Certificate[] = [],
 ): CertificateGroup {
-  const cert = leaf === undefined ? standIn(what) : Buffer.from(leaf.certificate.pem)
+  const cert = leaf === undefined ? standIn(what) : Buffer.from(bundleOf([leaf.certificate, ...chain]))
   const key = leaf === undefined ? standIn(what) : Buffer.from(leaf.key.reveal())
   return {
     what,

@@ -3,10 +3,8 @@ import { task } from '../engine/task.ts'
 import { DeployError } from '../base/errors.ts'
 import { areAllHealthy } from '../observe/all-healthy.ts'
 import type { Cluster } from '../inventory/model.ts'
-import type { Certificate } from '../pki/certificate.ts'
 import { crlTimes } from '../pki/crl-times.ts'
 import type { IssueTimes } from '../pki/leaf.ts'
-import { namesHost } from '../pki/names-host.ts'
 import { reissueReasons } from '../pki/reissue.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { library } from '../pki/x509.ts'
@@ -23,6 +21,10 @@ import { isClientRevoked } from './revoked-clients.ts'
 import type { Formation, Remembered } from './formation.ts'
 import type { StoredState } from '../state/state.ts'
 import type { CaTarget, StageTarget } from './state.ts'
+import { differsFromSigner } from '../pki/signer/differs.ts'
+import { isSignerOf } from '../pki/signer/issuing-ca.ts'
+import { labelOf } from '../pki/signer/request.ts'
+import { fitOf, isSignedElsewhere, lacksNeeded, narrowedRequest } from './signed-certificates.ts'
 
 export interface PkiOptions {
   cluster: Cluster
@@ -34,6 +36,8 @@ export interface PkiOptions {
   replacesRevoked?: boolean
   /** A bootstrap is that of a new cluster, not a restore. */
   isFirstUp?: boolean
+  /** Asks a signer only for certificates without which members cannot run: the signer may itself depend on this cluster. */
+  isRecovery?: boolean
 }
 
 /** Changes the CAs in `pki/`, stage by stage. */
@@ -79,25 +83,78 @@ export class ClusterPki {
     const hosts = new Map(reachedHosts(observed))
     const mayName = new Set(unsettledAddresses(cluster, hosts))
     const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
-    const requests = leafRequests(cluster, hosts).map((request) =>
-      allowedRequest(withPeerName(request, cluster, store.peerName), store.ca(store.generation, request.kind)),
-    )
-    return requests.filter((request) => {
+    return requestsOf(cluster, store, observed).filter((request) => {
       const ca = store.ca(store.generation, request.kind)
       if (isClientRevoked(store, request)) return false
       const leaf = store.leaf(request.name, request.kind)
+      const isSigned = isSignedElsewhere(store, request)
+      if (isSigned && this.#sparesSigner(store, request)) return false
       if (leaf === undefined) return store.canSign(request.kind)
       // The members of an adopted cluster keep their certificates until the next rotation.
-      const isWrong =
-        leaf.adopted === true
+      const isWrong = isSigned
+        ? this.#replacesSigned(store, request, fitOf(leaf, request, { ca, mayName }), areAllHealthy(cluster, observed))
+        : leaf.adopted === true
           ? lacksNeeded(leaf.certificate, request)
           : reissueReasons(leaf, { ...request, ca, mayName }).length > 0
       if (isWrong) return store.canSign(request.kind)
       if (replacesRevoked === true && store.isRevoked(leaf.serial)) return true
       // An expired CA cannot replace an expired certificate. Only `rotate-certs --ca` helps then.
       if (leaf.certificate.notAfter <= now && ca.notAfter > now) return true
+      // A nightly job renews what it can, and does not wait for a person.
+      if (isSigned && store.signing.isByHand && renewal?.withinDays !== undefined) return false
       return renewal !== undefined && asksFor(renewal, leaf, { before: this.#before ?? new Set(), now })
     })
+  }
+
+  /** Certificates of a signer that work, but differ from the inventory, and that this run does not replace. */
+  outdated(store: PkiStore | undefined, observed: ObservedState): NamedRequest[] {
+    const ca = store?.signerCa()?.certificate
+    if (store === undefined || ca === undefined) return []
+    const mayName = new Set(unsettledAddresses(this.#cluster, new Map(reachedHosts(observed))))
+    const due = this.due(store, observed).map(labelOf)
+    return requestsOf(this.#cluster, store, observed).filter((request) => {
+      const leaf = isSignedElsewhere(store, request) ? store.leaf(request.name, request.kind) : undefined
+      if (leaf === undefined || isClientRevoked(store, request) || due.includes(labelOf(request))) return false
+      return fitOf(leaf, request, { ca, mayName }) === 'outdated'
+    })
+  }
+
+  /** A recovery needs no certificate of a client. A rotation cannot ask the signer that it leaves, as the inventory no longer names it. */
+  #sparesSigner(store: PkiStore, { name, kind }: NamedRequest): boolean {
+    const { isRecovery, caChange } = this.#options
+    const isClient = kind === 'client' && name !== adminName
+    if (isRecovery === true && isClient) return true
+    const isLeft = caChange !== undefined && !isSignerOf(store.signing.signer, store.ca(store.generation, kind))
+    return isLeft && (isClient || store.leaf(name, kind) !== undefined)
+  }
+
+  /** A certificate that works is replaced only if no person must sign first, and no member waits for the signer. */
+  #replacesSigned(store: PkiStore, request: NamedRequest, fit: ReturnType<typeof fitOf>, isHealthy: boolean): boolean {
+    const { isRecovery, caChange } = this.#options
+    if (fit === 'unusable') return true
+    if (isRecovery === true || caChange !== undefined) return false
+    return store.signing.isByHand
+      ? store.hasAnswer(request)
+      : fit === 'outdated' && isHealthy && isSignerOf(store.signing.signer, store.ca(store.generation, request.kind))
+  }
+
+  /** Gets the due certificates of a signer, so that an operation does not fail or pause for them after its first change. */
+  async signAhead(store: PkiStore, observed: ObservedState): Promise<void> {
+    if ((await this.withSigner(store, observed)).signerCa() === undefined) return
+    const due = this.due(store, observed).filter((request) => isSignedElsewhere(store, request))
+    if (due.length === 0) return
+    const times = issueTimes(observed, Date.now(), shortest(due))
+    await this.#task(signing, () => store.signAhead(due.map((request) => ({ ...request, ...times }))))
+  }
+
+  /** A CA that has signed nothing follows `tls.signer` without a rotation: after a wrong first attempt, and in a cluster without TLS. */
+  async withSigner(store: PkiStore, observed: ObservedState): Promise<PkiStore> {
+    const { mode, key, subject, caYears: years, leafDays } = this.#cluster.tls
+    const isFree = mode !== 'off' && this.#options.caChange === undefined && !store.isUsed
+    if (!isFree || store.next !== undefined || !differsFromSigner(store)) return store
+    const { notBefore } = issueTimes(observed, Date.now(), leafDays)
+    await store.replaceUnusedCa({ from: 'new', key, subject, years, notBefore })
+    return store
   }
 
   /** Like `due`, but refuses certificates that members would reject, before any is issued. */
@@ -150,7 +207,7 @@ export class ClusterPki {
     // The ID of a new cluster is recorded only after its members have started.
     if (opened !== undefined && formation.kind === 'bootstrap') refuseUnwritable(opened.folder, 'the ID of the cluster')
     const store = opened ?? (await this.#task(makingCa, () => this.#create(issueTimes(observed, Date.now(), leafDays))))
-    this.#store = Promise.resolve(store)
+    this.#store = Promise.resolve(await this.withSigner(store, observed))
     const peerName = this.peerName(opened, formation)
     if (peerName !== undefined) await store.setPeerName(peerName)
     const due = await this.#issuable(store, observed, cluster)
@@ -176,6 +233,7 @@ export class ClusterPki {
     try {
       refuseUnwritable(store.folder, 'certificates')
       await store.proveKey()
+      await store.signAhead(due)
       return false
     } catch (error) {
       if (!(error instanceof DeployError)) throw error
@@ -202,15 +260,17 @@ export class ClusterPki {
   }
 }
 
-/** Whether a member or client could not connect with a certificate that another tool has issued. */
-function lacksNeeded(certificate: Certificate, { spare = [], ...desired }: NamedRequest): boolean {
-  if (desired.allowedCns?.includes(certificate.name.cn ?? '') === false) return true
-  return [...desired.dnsNames, ...desired.ipAddresses].some(
-    (name) => !namesHost(certificate, name) && !spare.includes(name),
-  )
+/** The certificates that the inventory describes, with the names that their CAs allow. */
+function requestsOf(cluster: Cluster, store: PkiStore, observed: ObservedState): NamedRequest[] {
+  return leafRequests(cluster, new Map(reachedHosts(observed)))
+    .map((request) =>
+      allowedRequest(withPeerName(request, cluster, store.peerName), store.ca(store.generation, request.kind)),
+    )
+    .map((request) => (isSignedElsewhere(store, request) ? narrowedRequest(request, cluster) : request))
 }
 
 const makingCa = 'make the CA'
+const signing = 'get the certificates of the signer'
 const revoking = 'revoke the certificates in tls.revoked'
 
 function issuing({ length }: readonly NamedRequest[]): string {

@@ -13,6 +13,7 @@ export function issueTimes(observed: ObservedState, controllerMs: number, days: 
   return {
     notBefore: backdated(slowestClockMs(observed, controllerMs)),
     daysFrom: backdated(hostsClockMs(observed, controllerMs, days)),
+    lagMs: controllerMs - slowestClockMs(observed, controllerMs),
   }
 }
 

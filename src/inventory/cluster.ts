@@ -37,6 +37,7 @@ import { installedFolders } from './paths/path-rules.ts'
 import { defaultCaYears } from './rules.ts'
 import { secretSource } from './secret-source.ts'
 import { sshTarget, type Surroundings } from './ssh.ts'
+import { signerOf } from './signer-rules.ts'
 
 /** Fills in defaults and converts units. The inventory must have passed all checks. */
 export function cluster(inventory: Inventory, warnings: string[], at: Surroundings): Cluster {
@@ -160,7 +161,11 @@ function deliveriesOf({ tls, ssh = {} }: Inventory, nodes: readonly Node[], at: 
 
 function pkiOf({ cluster: name, tls }: Inventory, at: Surroundings): Cluster['pki'] {
   const passphrase = secretSource(tls?.pki?.passphrase, `passphrase of the CA key of ${name}`, at)
-  return { dir: localPath(tls?.pki?.dir ?? 'pki', at.home, at.folder), ...(passphrase && { passphrase }) }
+  return {
+    dir: localPath(tls?.pki?.dir ?? 'pki', at.home, at.folder),
+    ...(passphrase && { passphrase }),
+    ...(tls?.signer && { signer: signerOf(tls.signer, at) }),
+  }
 }
 
 function pathsOf({ paths, binaries }: Inventory): Paths {

@@ -234,6 +234,21 @@ export interface TlsOptions {
   clients?: Record<string, ClientCertificateOptions>
   /** The files of the certificate authority (CA) on the controller. */
   pki?: PkiOptions
+  /** A CA that keeps its key signs the certificates, instead of a CA of etcd-deploy. */
+  signer?: SignerOptions
+}
+
+export interface SignerOptions {
+  /** File with the certificate of the CA that signs. Members trust only this one, even if the file has its chain too. */
+  ca: string
+  /** A command on the controller that signs one request: `['./sign.sh', '{request}', '{certificate}', '{use}']`. Without it, a person signs. */
+  signWith?: string[]
+  /** `['server']`: it signs only the certificates that clients see, as it also signs for others. Default: all three. */
+  for?: ('server' | 'peer' | 'client')[]
+  /** `needed`: requests leave out names that etcd does not need, such as localhost. Default: `all`. */
+  names?: 'all' | 'needed'
+  /** For one run of `signWith`. Default: `'1m'`. */
+  timeout?: Timeout
 }
 
 export interface ClientCertificateOptions extends SubjectOptions {

@@ -13,7 +13,7 @@ export interface Cluster {
   tls: Tls
   paths: CommonPaths
   service: Service
-  pki: { dir: string; passphrase?: SecretSource }
+  pki: { dir: string; passphrase?: SecretSource; signer?: Signer }
   backup?: Backup
   auth?: Auth
   /** Absent if no client has `deliver`. */
@@ -154,6 +154,21 @@ export interface Tls {
   caYears: number
   /** Client certificates to issue, besides etcd-deploy's own: name → subject. */
   clients: Record<string, Omit<ClientCertificateOptions, 'deliver'>>
+}
+
+/** `tls.signer`: a CA that keeps its key. */
+export interface Signer {
+  /** The path of its certificate. */
+  ca: string
+  /** Absent if a person signs. */
+  signWith?: string[]
+  for: ('server' | 'peer' | 'client')[]
+  /** The inventory sets `for`, so the user has considered whom members admit. */
+  isForChosen: boolean
+  names: 'all' | 'needed'
+  timeoutMs: number
+  /** The directory of the inventory, in which `signWith` runs. */
+  folder: string
 }
 
 export type Subject = SubjectOptions

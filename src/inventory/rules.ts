@@ -12,6 +12,7 @@ import type { Partly } from './partly.ts'
 import { settingsProblems } from './settings-rules.ts'
 import { transportProblems } from './transport-rules.ts'
 import { atLeast, checkVersion, parseVersion } from '../etcd/releases/versions.ts'
+import { signerProblems } from './signer-rules.ts'
 
 export interface Verdict {
   problems: InventoryProblem[]
@@ -36,6 +37,7 @@ export function judge(inventory: Partly<Inventory>): Verdict {
       ...deliveryProblems(inventory),
       ...transportProblems(inventory),
       ...lifetimeProblems(inventory.tls ?? {}),
+      ...signerProblems(inventory),
       ...settings.problems,
       ...certificateFitProblems(inventory),
       ...metricsPortProblems(inventory),

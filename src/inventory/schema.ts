@@ -8,6 +8,7 @@ import { jumpProblem } from './jump-text.ts'
 import { localPathProblem, mirrorProblem, privateKeyProblem } from './paths/local-path.ts'
 import { pathPresets } from './paths/path-presets.ts'
 import { accountProblem, dropInProblem, loginProblem, nameProblem, subjectProblem, unitNameProblem } from './names.ts'
+import { signedKinds, signedKindsProblem, signWithProblem } from './signer-rules.ts'
 
 const text = (problem: (value: string) => string | undefined) => z.string().check(refused(problem))
 const whole = (least: number, most: number, unit: string) =>
@@ -189,6 +190,14 @@ const deliver = z.strictObject({
     .exactOptional(),
 })
 
+const signer = z.strictObject({
+  ca: localPath,
+  signWith: commandWords.check(refused(signWithProblem)).exactOptional(),
+  for: z.array(z.enum(signedKinds)).check(refused(signedKindsProblem)).exactOptional(),
+  names: z.enum(['all', 'needed']).exactOptional(),
+  timeout: duration.exactOptional(),
+})
+
 const tls = z.strictObject({
   mode: z.enum(['mutual', 'server', 'off']).exactOptional(),
   clientCertAuth: z.boolean().exactOptional(),
@@ -212,6 +221,7 @@ const tls = z.strictObject({
     )
     .exactOptional(),
   pki: z.strictObject({ dir: localPath.exactOptional(), passphrase: secret.exactOptional() }).exactOptional(),
+  signer: signer.exactOptional(),
 })
 
 const paths = z.union(

@@ -20,6 +20,16 @@ export function kindsOf(all: readonly StoredCa[], ca: StoredCa): LeafKind[] {
   return leafKinds.filter((kind) => authorityFor(all, ca.generation, kind) === ca)
 }
 
+/** Whether the peers of this generation have another CA than its clients. */
+export function hasPeerCa(all: readonly Authority[], generation: number): boolean {
+  return authorityFor(all, generation, 'peer') !== authorityFor(all, generation, 'client')
+}
+
+/** Beside a signer of all certificates, our own CA signs only the revocation list, and its name says so. */
+export function ownCaTitle(signed: readonly LeafKind[] | undefined): Pick<CaRequest, 'title'> {
+  return signed?.includes('client') === true ? { title: 'etcd revocation list' } : {}
+}
+
 /** Whether both are the same CA of the same generation, perhaps with another certificate. */
 export function hasSamePlace(one: Omit<Authority, 'revision'>, other: Omit<Authority, 'revision'>): boolean {
   return one.generation === other.generation && one.kinds?.join() === other.kinds?.join()

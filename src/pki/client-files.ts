@@ -11,7 +11,7 @@ export interface HandoutFile {
 /** The files that a client needs: the trusted CAs (both during a CA rotation), its certificate and its key. */
 export function handoutFiles(store: PkiStore, leaf: StoredLeaf): HandoutFile[] {
   return [
-    { name: 'ca.crt', content: bundleOf(store.trust().server), mode: 0o644 },
+    { name: 'ca.crt', content: bundleOf(store.clientTrust()), mode: 0o644 },
     { name: `${leaf.name}.crt`, content: leaf.certificate.pem, mode: 0o644 },
     { name: `${leaf.name}.key`, content: leaf.key, mode: 0o600 },
   ]

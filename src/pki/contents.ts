@@ -7,7 +7,8 @@ import { leafKey, newestLeaves, type Authority, type IssuedLeaf, type State } fr
 /** A member's or client's certificate in the store, with its key. */
 export type StoredLeaf = KeyPair & IssuedLeaf
 
-export type StoredCa = Authority & { certificate: Certificate }
+/** `chain`: the CAs above that of a signer. */
+export type StoredCa = Authority & { certificate: Certificate; chain?: Certificate[] }
 
 /** The part of a store in memory: its newest revision. */
 export interface Contents {

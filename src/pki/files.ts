@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Secret } from '../base/secret.ts'
 import type { KeyPair } from './ca.ts'
-import { readCertificate, type Certificate } from './certificate.ts'
+import { bundleOf, readCertificate, readCertificates, type Certificate } from './certificate.ts'
 import { replaceFile, type Files } from './publish.ts'
 import type { Authority, IssuedLeaf } from './state.ts'
 
@@ -26,14 +26,19 @@ export function clusterFolder(root: string, cluster: string): string {
 /** Where the files of a CA are. One that signs only some kinds has a directory within its revision, such as `peer-ca`. */
 export type CaPlace = Pick<Authority, 'revision' | 'kinds'>
 
-export function caFiles({ certificate, key, kinds }: StorableCa): Files {
+export function caFiles({ certificate, key, kinds, chain }: StorableCa): Files {
   return {
     [caFile(kinds, 'ca.crt')]: certificate.pem,
+    ...(chain !== undefined && { [caFile(kinds, 'chain.crt')]: bundleOf(chain) }),
     ...(key !== undefined && { [caFile(kinds, 'ca.key')]: key }),
   }
 }
 
-export type StorableCa = Pick<Authority, 'kinds'> & { certificate: Certificate; key: Secret | undefined }
+export type StorableCa = Pick<Authority, 'kinds'> & {
+  certificate: Certificate
+  key: Secret | undefined
+  chain?: Certificate[]
+}
 
 export function leafFiles({ kind, name }: Pick<IssuedLeaf, 'kind' | 'name'>, leaf: KeyPair): Files {
   const path = `${kind}/${fileName(name)}`
@@ -50,6 +55,10 @@ export function leafPath(
 
 export function loadCa(folder: string, { revision, kinds }: CaPlace): Certificate {
   return readCertificate(load(join(folder, String(revision), caFile(kinds, 'ca.crt'))))
+}
+
+export function loadChain(folder: string, { revision, kinds }: CaPlace): Certificate[] {
+  return readCertificates(load(join(folder, String(revision), caFile(kinds, 'chain.crt'))))
 }
 
 /** Read only to sign something, so a rerun without changes needs no CA key. */
@@ -90,7 +99,7 @@ function caFile(kinds: Authority['kinds'], name: string): string {
 }
 
 /** Encodes a name so that it is one path component on every system, and no hidden file. */
-function fileName(name: string): string {
+export function fileName(name: string): string {
   return encodeURIComponent(name).replace(/^\./, '%2E')
 }
 

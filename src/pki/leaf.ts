@@ -25,6 +25,8 @@ export interface IssueTimes {
   notBefore: Date
   /** The certificate expires `days` after this time. Absent: after `notBefore`, which may be earlier because of a slow clock. */
   daysFrom?: Date
+  /** How far the slowest host is behind the controller. A signer chooses the dates itself, so the run may have to wait that long. */
+  lagMs?: number
 }
 
 export interface Leaf extends KeyPair {

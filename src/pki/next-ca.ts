@@ -1,5 +1,5 @@
 import { DeployError, exitCode, refusedError, usageError } from '../base/errors.ts'
-import { authorityFor, hasSamePlace, makePeerCa } from './authorities.ts'
+import { authorityFor, hasPeerCa, hasSamePlace, makePeerCa, ownCaTitle } from './authorities.ts'
 import { backdated } from './backdated.ts'
 import { closedCaFiles, type CaKeys } from './ca-key.ts'
 import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
@@ -9,6 +9,8 @@ import type { StorableCa } from './files.ts'
 import type { Files } from './publish.ts'
 import { highestGeneration, importedTarget, nextGeneration, withNext } from './rotation.ts'
 import type { Authority } from './state.ts'
+import type { Signer } from '../inventory/model.ts'
+import { signerCas } from './signer/issuing-ca.ts'
 
 /** The next CA of a rotation: a new or an imported one. The other properties describe the CAs that the rotation creates. */
 export type NextCa = ({ from: 'new' } & OwnCa) | ({ from: 'imported' } & Partial<OwnCa>)
@@ -16,18 +18,25 @@ export type NextCa = ({ from: 'new' } & OwnCa) | ({ from: 'imported' } & Partial
 type OwnCa = Omit<CaRequest, 'cluster' | 'generation'>
 
 /** Starts to trust the next CA in addition to the present one. If a rotation is already in progress, returns its CA. */
-export async function beginRotation(contents: Contents, request: NextCa, keys: CaKeys): Promise<Changed<number>> {
+export async function beginRotation(
+  contents: Contents,
+  request: NextCa,
+  keys: CaKeys,
+  signer?: Signer,
+): Promise<Changed<number>> {
   const { state } = contents
   const next = nextGeneration(state)
   if (next !== undefined) return { contents: undefined, files: {}, result: fitting(contents, next, request) }
   const generation = request.from === 'imported' ? importedTarget(state) : freshGeneration(contents)
   if (generation === undefined) throw nothingImported(keys.folder)
   const own = { ...usualCa(), ...request, cluster: state.cluster, generation }
-  const main = request.from === 'new' ? [{ ...(await makeCa(own)), generation }] : []
+  const signers = signerCas(request.from === 'new' ? signer : undefined).map((ca) => ({ ...ca, generation }))
+  const signed = signers[0]?.kinds
+  const main = request.from === 'new' ? [{ ...(await makeCa({ ...own, ...ownCaTitle(signed) })), generation }] : []
   // With one CA for both, the peer port would admit clients again.
-  const hasPeerCa = (of: number): boolean => authorityFor(state.authorities, of, 'peer')?.kinds !== undefined
-  const peers = hasPeerCa(state.ca.issues) && !hasPeerCa(generation) ? [await makePeerCa(own)] : []
-  const added = await addedCas(contents, [...main, ...peers], keys)
+  const lacksPeerCa = hasPeerCa(state.authorities, state.ca.issues) && !hasPeerCa(state.authorities, generation)
+  const peers = lacksPeerCa && signed?.includes('peer') !== true ? [await makePeerCa(own)] : []
+  const added = await addedCas(contents, [...main, ...peers, ...signers], keys)
   const nextState = withNext(added.contents.state, generation)
   return { ...added, contents: { ...added.contents, state: nextState }, result: generation }
 }
@@ -37,7 +46,8 @@ export async function beginRotation(contents: Contents, request: NextCa, keys: C
  * certificate of a renewed CA replaces the old one, and all certificates that it has signed stay valid.
  */
 export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): Promise<Changed<number>> {
-  const { authorities } = contents
+  // With its key, the CA of a previous signer is a new generation.
+  const authorities = contents.authorities.filter(({ isSigner }) => isSigner !== true)
   const { fingerprint, subject } = ca.certificate
   const known = authorities.find(({ certificate }) => certificate.fingerprint === fingerprint)
   if (known !== undefined)
@@ -88,7 +98,7 @@ async function addedCas(
   const added = cas.map(({ key: _, ...ca }) => ({ ...ca, revision }))
   const others = contents.authorities.filter((other) => !added.some((ca) => hasSamePlace(ca, other)))
   const authorities = [...others, ...added].toSorted((one, other) => one.generation - other.generation)
-  const state = { ...contents.state, authorities: authorities.map(({ certificate: _, ...ca }) => ca) }
+  const state = { ...contents.state, authorities: authorities.map(({ certificate: _, chain: __, ...ca }) => ca) }
   return { contents: { ...contents, authorities, state }, files: await closedCaFiles(keys, cas) }
 }
 

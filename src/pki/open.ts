@@ -2,14 +2,24 @@ import { refusedError } from '../base/errors.ts'
 import { readFile, readdir, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { makeDirectory } from '../base/make-directory.ts'
-import type { Tls } from '../inventory/model.ts'
+import type { Signer, Tls } from '../inventory/model.ts'
 import { refuseUnsafe } from './access.ts'
-import { makePeerCa } from './authorities.ts'
+import { leafKinds, makePeerCa, ownCaTitle } from './authorities.ts'
 import { closedCaFiles, type Passphrase } from './ca-key.ts'
-import { makeCa, type KeyPair } from './ca.ts'
+import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
 import { leavesOf } from './contents.ts'
 import { makeCrl } from './crl.ts'
-import { clusterFolder, crlFile, leafFiles, load, loadCa, loadCrl, stateFile, type StorableCa } from './files.ts'
+import {
+  clusterFolder,
+  crlFile,
+  leafFiles,
+  load,
+  loadCa,
+  loadChain,
+  loadCrl,
+  stateFile,
+  type StorableCa,
+} from './files.ts'
 import { hasCode, publish, sync, type Files } from './publish.ts'
 import { withRevoked } from './revocations.ts'
 import {
@@ -23,15 +33,21 @@ import {
   type State,
 } from './state.ts'
 import { PkiStore, type CrlTimes } from './store.ts'
+import { isSignerOf, signerCas } from './signer/issuing-ca.ts'
 
 /** Opens the store of a cluster, or returns undefined if there is none. Refuses a directory that other users can access. */
-export async function openPki(dir: string, cluster: string, passphrase?: Passphrase): Promise<PkiStore | undefined> {
+export async function openPki(
+  dir: string,
+  cluster: string,
+  passphrase?: Passphrase,
+  signer?: Signer,
+): Promise<PkiStore | undefined> {
   const folder = clusterFolder(dir, cluster)
   refuseUnsafe(resolve(dir), folder)
   const revisions = (await list(folder)).filter((entry) => /^\d+$/.test(entry)).map(Number)
   if (revisions.length === 0) return undefined
   const path = join(folder, String(Math.max(...revisions)), stateFile)
-  return read(folder, readState(load(path), path, cluster), passphrase)
+  return read(folder, readState(load(path), path, cluster), passphrase, signer)
 }
 
 /** Creates the first CA and an empty CRL. The caller must check that the cluster has no CA yet. */
@@ -41,11 +57,13 @@ export async function createPki(
   tls: Pick<Tls, 'key' | 'subject' | 'caYears' | 'leafDays'>,
   notBefore: Date,
   passphrase?: Passphrase,
+  signer?: Signer,
 ): Promise<PkiStore> {
   const { key, subject, caYears: years } = tls
-  const ca = (): Promise<KeyPair> => makeCa({ cluster, generation: 1, key, subject, notBefore, years })
+  const ca = (): Promise<KeyPair> =>
+    makeCa({ cluster, generation: 1, key, subject, notBefore, years, ...ownCaTitle(signer?.for) })
   const nextUpdate = new Date(notBefore.getTime() + tls.leafDays * 86_400_000)
-  return create(dir, ca, firstState(cluster), { thisUpdate: notBefore, nextUpdate }, passphrase)
+  return create(dir, ca, firstState(cluster), { thisUpdate: notBefore, nextUpdate }, passphrase, signer)
 }
 
 /** The CA of another tool, with its revocations. */
@@ -68,28 +86,40 @@ export async function createPkiFrom(
 async function create(
   dir: string,
   makeFirst: () => Promise<KeyPair>,
-  state: State,
+  own: State,
   times: CrlTimes,
   passphrase: Passphrase | undefined,
+  signer?: Signer,
 ): Promise<PkiStore> {
+  const signers = signerCas(signer)
+  const state = { ...own, authorities: [...own.authorities, ...signers.map((ca) => authorityOf(ca, 1))] }
   const folder = clusterFolder(dir, state.cluster)
   refuseUnsafe(dirname(folder), folder)
   await makeRoot(dirname(folder))
   const ca = await makeFirst()
-  const caFiles = await closedCaFiles({ folder, places: [], passphrase }, [ca])
+  const caFiles = await closedCaFiles({ folder, places: [], passphrase }, [ca, ...signers])
   const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
   const crl = await makeCrl(ca, { ...times, revoked, number: 1 })
   const files = { ...caFiles, [crlFile]: crl, [stateFile]: stateText(state) }
   if ((await publish(dirname(folder), basename(folder), within('1', files))) === 'taken') {
     throw refusedError({ message: `${folder} already exists: no second CA was created` })
   }
-  return read(folder, state, passphrase)
+  return read(folder, state, passphrase, signer)
 }
 
-function read(folder: string, state: State, passphrase: Passphrase | undefined): PkiStore {
-  const authorities = state.authorities.map((ca) => ({ ...ca, certificate: loadCa(folder, ca) }))
+function read(folder: string, state: State, passphrase: Passphrase | undefined, signer?: Signer): PkiStore {
+  const authorities = state.authorities.map((ca) => ({
+    ...ca,
+    certificate: loadCa(folder, ca),
+    ...(ca.isSigner && { chain: loadChain(folder, ca) }),
+  }))
   const contents = { state, authorities, leaves: leavesOf(folder, state), crl: loadCrl(folder, state.crl) }
-  return new PkiStore(folder, contents, passphrase)
+  return new PkiStore(folder, contents, passphrase, signer)
+}
+
+/** A new store has the CAs of each generation in the revision of the same number. */
+function authorityOf({ kinds, isSigner }: Pick<Authority, 'kinds' | 'isSigner'>, generation: number): Authority {
+  return { generation, revision: generation, ...(kinds && { kinds }), ...(isSigner && { isSigner }) }
 }
 
 /** A cluster that another tool has set up: its CAs, with their keys unless those are lost, and the certificates that its members use. */
@@ -109,23 +139,31 @@ export async function createAdoptedPki(
   dir: string,
   cluster: string,
   tls: Pick<Tls, 'key' | 'subject' | 'caYears' | 'leafDays'>,
-  { cas, leaves, formed, revoked = [] }: AdoptedPki,
+  { cas: found, leaves, formed, revoked = [] }: AdoptedPki,
   passphrase?: Passphrase,
+  signer?: Signer,
 ): Promise<PkiStore> {
   const folder = clusterFolder(dir, cluster)
   refuseUnsafe(dirname(folder), folder)
   await makeRoot(dirname(folder))
   const notBefore = new Date()
   const request = { cluster, generation: 2, key: tls.key, subject: tls.subject, notBefore, years: tls.caYears }
-  const isLost = cas.some(({ key }) => key === undefined)
-  const hasPeerCa = cas.some(({ kinds }) => kinds?.includes('peer'))
-  const next: StorableCa[] = isLost ? [await makeCa(request), ...(hasPeerCa ? [await makePeerCa(request)] : [])] : []
-  const signer = next[0] ?? cas[0]
-  if (signer?.key === undefined) throw new Error('one of the CAs has a key')
+  const cas = await withSigner(found, signer, { ...request, generation: 1 })
+  const isLost = cas.some(({ key, isSigner }) => key === undefined && isSigner !== true)
+  const hasPeerCa = found.some(({ kinds }) => kinds?.includes('peer')) && signer?.for.includes('peer') !== true
+  const next: AdoptedCa[] = isLost
+    ? [
+        await makeCa({ ...request, ...ownCaTitle(signer?.for) }),
+        ...(hasPeerCa ? [await makePeerCa(request)] : []),
+        ...signerCas(signer),
+      ]
+    : []
+  const lister = next[0] ?? cas[0]
+  if (lister?.key === undefined) throw new Error('one of the CAs has a key')
   const nextUpdate = new Date(notBefore.getTime() + tls.leafDays * 86_400_000)
   const entries = revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
   const list = { thisUpdate: notBefore, nextUpdate, revoked: entries, number: 1 }
-  const crl = await makeCrl({ ...signer, key: signer.key }, list)
+  const crl = await makeCrl({ ...lister, key: lister.key }, list)
   const issued = leaves.map(({ name, kind, certificate }): IssuedLeaf => {
     return { name, kind, ca: 1, revision: 1, serial: certificate.serial, adopted: true }
   })
@@ -138,10 +176,12 @@ export async function createAdoptedPki(
     formed,
     ca: { issues: 1, trusted: isLost ? [1, 2] : [1] },
     authorities: [
-      ...cas.map(({ kinds, key }): Authority => {
+      ...cas.map((ca): Authority => {
+        const { kinds, key } = ca
+        if (!found.includes(ca)) return authorityOf(ca, 1)
         return { generation: 1, revision: 1, imported: true, ...(kinds && { kinds }), ...(!key && { hasNoKey: true }) }
       }),
-      ...next.map(({ kinds }) => ({ generation: 2, revision: 2, ...(kinds && { kinds }) })),
+      ...next.map((ca) => authorityOf(ca, 2)),
     ],
   }
   const keys = { folder, places: [], passphrase }
@@ -154,7 +194,22 @@ export async function createAdoptedPki(
   }
   if ((await publish(dirname(folder), basename(folder), files)) === 'taken')
     throw refusedError({ message: `${folder} already exists: no second CA was created` })
-  return read(folder, state, passphrase)
+  return read(folder, state, passphrase, signer)
+}
+
+type AdoptedCa = StorableCa & Pick<Authority, 'isSigner'>
+
+/** If the main CA of the members is the inventory's signer, it keeps signing, and a new CA of our own signs the revocation list. */
+async function withSigner(
+  found: readonly StorableCa[],
+  signer: Signer | undefined,
+  own: CaRequest,
+): Promise<readonly AdoptedCa[]> {
+  const [main, ...others] = found
+  if (main === undefined || main.key !== undefined || !isSignerOf(signer, main.certificate)) return found
+  const kinds = leafKinds.filter((kind) => !others.some((ca) => ca.kinds?.includes(kind)))
+  const signers = signerCas(signer).map((ca) => ({ ...ca, certificate: main.certificate, kinds }))
+  return [await makeCa({ ...own, ...ownCaTitle(kinds) }), ...others, ...signers]
 }
 
 function within(folder: string, files: Files): Files {

@@ -2,11 +2,13 @@ import { refusedError } from '../base/errors.ts'
 import type { Node, NodeName } from '../inventory/model.ts'
 import type { LeafKind } from './leaf.ts'
 import type { RevocationReason } from './revocation-reasons.ts'
+import type { PendingRequest } from './signer/pending.ts'
+import type { Requested } from './signer/request.ts'
 
 /** The content of `cluster.json` in the newest revision, which leads to all other files in `pki/`. */
 export interface State {
   /** Releases that know only version 2 must refuse a store that they would misread: see `stateText`. */
-  version: 2 | 3
+  version: 2 | 3 | 4
   cluster: string
   /** Increases by one with every change. Hosts record it, so that an older copy of `pki/` is recognised. */
   revision: number
@@ -21,6 +23,8 @@ export interface State {
   /** Every certificate that was issued, the oldest first. */
   leaves: IssuedLeaf[]
   revoked: Revocation[]
+  /** Requests to a signer whose certificates are not in use yet. */
+  requests?: PendingRequest[]
   /** Absent if the peer port admits every certificate of its CA. */
   peerName?: PeerNameStage
   /** The revision whose directory contains the CRL. */
@@ -56,6 +60,8 @@ export interface Authority {
   imported?: true
   /** Its key was lost before the cluster was adopted, so it signs nothing any more. */
   hasNoKey?: true
+  /** It keeps its key, and signs requests: see `tls.signer`. The main CA of its generation signs the revocation list. */
+  isSigner?: true
 }
 
 export interface Revocation {
@@ -75,6 +81,8 @@ export interface IssuedLeaf {
   serial: string
   /** Another tool issued it, before the cluster was adopted. */
   adopted?: true
+  /** Present if a signer has signed it. */
+  requested?: Requested
 }
 
 /** A finished bootstrap: etcd's cluster ID in hex, the token and the time (RFC 3339). */
@@ -207,12 +215,13 @@ export function withoutLeft(state: State, name: NodeName): State | undefined {
 
 export function stateText(state: State): string {
   const isNewer = state.peerName !== undefined || state.authorities.some(({ kinds }) => kinds !== undefined)
-  return `${JSON.stringify({ ...state, version: isNewer ? 3 : 2 }, undefined, 2)}\n`
+  const hasSigner = state.requests !== undefined || state.authorities.some(({ isSigner }) => isSigner)
+  return `${JSON.stringify({ ...state, version: hasSigner ? 4 : isNewer ? 3 : 2 }, undefined, 2)}\n`
 }
 
 export function readState(text: string, path: string, cluster: string): State {
   const state = parse(text)
-  if ((state?.version === 2 || state?.version === 3) && state.cluster === cluster) return state
+  if ((state?.version === 2 || state?.version === 3 || state?.version === 4) && state.cluster === cluster) return state
   if (state?.version === 1 && state.cluster === cluster) return fromFirstVersion(state)
   const message =
     state?.cluster === undefined

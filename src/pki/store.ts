@@ -2,7 +2,7 @@ import { DeployError, refusedError, usageError } from '../base/errors.ts'
 import { authorityFor, kindsOf, leafKinds } from './authorities.ts'
 import { openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
 import type { KeyPair } from './ca.ts'
-import { canonicalSerial, matchesKey, type Certificate } from './certificate.ts'
+import { canonicalSerial, isSameCa, matchesKey, type Certificate } from './certificate.ts'
 import { leavesOf, type Changed, type Contents, type StoredCa, type StoredLeaf } from './contents.ts'
 import { makeCrl } from './crl.ts'
 import { crlFile, leafFiles, loadLeaf, stateFile } from './files.ts'
@@ -33,6 +33,10 @@ import {
   type Revocation,
   type State,
 } from './state.ts'
+import type { Signer } from '../inventory/model.ts'
+import { withoutRequests, type PendingRequest } from './signer/pending.ts'
+import type { WantedLeaf } from './signer/request.ts'
+import { Signing } from './signer/signing.ts'
 
 export type { StoredCa, StoredLeaf } from './contents.ts'
 export type { NextCa } from './next-ca.ts'
@@ -49,14 +53,21 @@ export interface CrlTimes {
  */
 export class PkiStore {
   readonly folder: string
+  /** Gets the certificates of a CA that keeps its key. */
+  readonly signing: Signing
   #contents: Contents
   readonly #passphrase: Passphrase | undefined
   #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(folder: string, contents: Contents, passphrase?: Passphrase) {
+  constructor(folder: string, contents: Contents, passphrase?: Passphrase, signer?: Signer) {
     this.folder = folder
     this.#contents = contents
     this.#passphrase = passphrase
+    this.signing = new Signing(signer, {
+      folder,
+      contents: () => this.#contents,
+      change: (change) => this.#change(async (present) => change(present)),
+    })
   }
 
   get revision(): number {
@@ -128,7 +139,7 @@ export class PkiStore {
   /** Throws if the CA key is missing or the passphrase is wrong. */
   async proveKey(): Promise<void> {
     const generation = this.canIssue ? this.generation : (this.next ?? this.generation)
-    for (const ca of this.authorities) if (ca.generation === generation) await this.#issuer(ca)
+    for (const ca of this.authorities) if (ca.generation === generation && ca.isSigner !== true) await this.#issuer(ca)
   }
 
   /** Whether the CAs that sign certificates have their keys. A CA that was adopted without it is only trusted. */
@@ -143,6 +154,21 @@ export class PkiStore {
   /** The CA that signs this kind of certificate. Most clusters have one for all kinds. */
   ca(generation = this.generation, kind: LeafKind = 'client'): Certificate {
     return this.#authority(generation, kind).certificate
+  }
+
+  /** The CA of this generation that keeps its key. Most clusters have none. */
+  signerCa(generation = this.generation): StoredCa | undefined {
+    return this.authorities.find((ca) => ca.generation === generation && ca.isSigner === true)
+  }
+
+  /** Our own CA of this generation, which signs the revocation list. */
+  mainCa(generation = this.generation): Certificate {
+    return this.#authority(generation).certificate
+  }
+
+  /** Whether the CA that signs certificates has signed any. Until then, it can be replaced without a rotation. */
+  get isUsed(): boolean {
+    return this.issued.some(({ ca }) => ca === this.generation)
   }
 
   /** The CAs of a generation that sign certificates. */
@@ -167,6 +193,22 @@ export class PkiStore {
       return [...new Map(all.map((ca) => [ca.fingerprint, ca])).values()]
     }
     return { server: of('server'), peer: of('peer'), client: of('client') }
+  }
+
+  /** The CAs that clients get. Clients with OpenSSL accept an issuing CA only together with its root. */
+  clientTrust(): Certificate[] {
+    const all = [
+      ...this.trust().server,
+      ...this.trusted.flatMap((generation) => this.signerCa(generation)?.chain ?? []),
+    ]
+    return [...new Map(all.map((ca) => [ca.fingerprint, ca])).values()]
+  }
+
+  /** Whether this is one of the CAs of the cluster, or above its signer. */
+  knowsCa(other: Certificate): boolean {
+    return this.authorities.some(({ certificate, chain = [] }) =>
+      [certificate, ...chain].some((ca) => isSameCa(ca, other)),
+    )
   }
 
   /** The newest certificate that this CA has signed; undefined if the CA is not trusted. */
@@ -198,7 +240,23 @@ export class PkiStore {
     return readCrl(this.#contents.crl).nextUpdate ?? new Date(0)
   }
 
-  /** Issues all requested certificates or none. Older ones stay in the store. */
+  /** Whether a person has brought the answer for this certificate, which `issue` would use. */
+  hasAnswer(request: WantedLeaf): boolean {
+    const ca = this.signerCa()
+    return ca !== undefined && this.signing.hasAnswer(request, ca)
+  }
+
+  /** Gets the answers of a signer for these certificates, and keeps them for `issue`. Does nothing for our own CA. */
+  async signAhead(requests: readonly WantedLeaf[]): Promise<void> {
+    const ca = this.signerCa()
+    if (ca !== undefined)
+      await this.signing.prepare(
+        requests.filter(({ kind }) => ca.kinds?.includes(kind)),
+        ca,
+      )
+  }
+
+  /** Issues all requested certificates or none, with the key of the CA or through its signer. Older ones stay in the store. */
   async issue(
     requests: readonly (LeafRequest & { name: string })[],
     ca = this.generation,
@@ -212,8 +270,16 @@ export class PkiStore {
         `the common name ${reserved} is reserved for the connections between members`,
         'choose another one',
       )
-    const made: { request: (typeof requests)[number]; leaf: Leaf }[] = []
+    const made: { request: (typeof requests)[number]; leaf: Leaf & Pick<IssuedLeaf, 'requested'> }[] = []
+    const answered: PendingRequest[] = []
     for (const [authority, own] of Map.groupBy(requests, ({ kind }) => this.#authority(ca, kind))) {
+      if (authority.isSigner === true) {
+        for (const { wanted, settles, certificate, key, requested } of await this.signing.sign(own, authority)) {
+          made.push({ request: wanted, leaf: { certificate, key, requested, clamped: false } })
+          answered.push(...settles)
+        }
+        continue
+      }
       const issuer = await this.#issuer(authority)
       made.push(
         ...(await Promise.all(own.map(async (request) => ({ request, leaf: await makeLeaf(issuer, request) })))),
@@ -225,8 +291,15 @@ export class PkiStore {
         return { ...leaf, name, kind, ca, revision, serial: leaf.certificate.serial }
       })
       const files = Object.fromEntries(leaves.flatMap((leaf) => Object.entries(leafFiles(leaf, leaf))))
-      const entries = leaves.map(({ name, kind, serial }) => ({ name, kind, ca, revision, serial }))
-      const state = { ...contents.state, leaves: [...contents.state.leaves, ...entries] }
+      const entries = leaves.map(({ name, kind, serial, requested }) => ({
+        name,
+        kind,
+        ca,
+        revision,
+        serial,
+        ...(requested && { requested }),
+      }))
+      const state = { ...withoutRequests(contents.state, answered), leaves: [...contents.state.leaves, ...entries] }
       const newest = new Map<string, StoredLeaf>([
         ...contents.leaves,
         ...leaves.map((leaf) => [leafKey(leaf), leaf] as const),
@@ -240,7 +313,16 @@ export class PkiStore {
    * next CA, also if a rotation is already in progress.
    */
   async beginCa(request: NextCa): Promise<number> {
-    return this.#change((contents) => beginRotation(contents, request, this.#keys()))
+    return this.#change((contents) => beginRotation(contents, request, this.#keys(), this.signing.signer))
+  }
+
+  /** A whole rotation in one revision. No host may have a certificate of the present CA. */
+  async replaceUnusedCa(request: NextCa): Promise<void> {
+    await this.#change(async (contents) => {
+      const begun = await beginRotation(contents, request, this.#keys(), this.signing.signer)
+      const ca = { issues: begun.result, trusted: [begun.result] }
+      return { ...begun, contents: begun.contents && { ...begun.contents, state: { ...begun.contents.state, ca } } }
+    })
   }
 
   /** From now on, this CA signs certificates. Hosts must trust it already. */

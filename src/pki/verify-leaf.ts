@@ -28,6 +28,13 @@ export function rejectionsOf(leaf: Certificate, authorities: readonly Certificat
   ]
 }
 
+/** The critical extensions for which every release of Go rejects this certificate, as object identifiers. */
+export function unsupportedExtensions(certificate: Certificate): string[] {
+  return extensionsOf(certificate)
+    .filter(({ oid, critical }) => critical && !understoodIfCritical.has(oid) && !Object.hasOwn(acceptedBySome, oid))
+    .map(({ oid }) => dottedOid(oid))
+}
+
 export function hasNameConstraints(ca: Certificate): boolean {
   return constraintsOf(extensionsOf(ca)) !== undefined
 }
@@ -46,9 +53,7 @@ export function authorityProblems(
   const depth = pathLength(extensions)
   const always = [
     ca.isCa ? '' : 'is not a CA: it lacks CA:TRUE in its basic constraints, or keyCertSign in its key usage',
-    ...unknown
-      .filter(({ oid }) => !Object.hasOwn(acceptedBySome, oid))
-      .map(({ oid }) => `has a critical extension that etcd does not support: ${dottedOid(oid)}`),
+    ...unsupportedExtensions(ca).map((oid) => `has a critical extension that etcd does not support: ${oid}`),
     areCritical && constraints?.hasOthers === true
       ? 'restricts names of a kind that etcd cannot check (directory names or others)'
       : '',

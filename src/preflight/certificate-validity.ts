@@ -40,7 +40,9 @@ export function validityProblems(
   return [
     ...reachedHosts(observed).flatMap(([host, on]) => {
       const own = memberLeaves(cluster, host, store).map(({ certificate }) => ({ of: 'its certificate', certificate }))
-      return notYetValid(host, on.clock.hostMs, [...own, ...authorities])
+      // A signer may date a certificate from the moment it signs, which is after the clock was read.
+      const passedMs = store.signerCa() === undefined ? 0 : Math.max(0, Date.now() - on.clock.earliestMs)
+      return notYetValid(host, on.clock.hostMs + passedMs, [...own, ...authorities])
     }),
     ...checkRevoked(cluster, store, restarted),
     ...asWarnings(checkRevoked(cluster, store, others)),

@@ -49,7 +49,7 @@ export function checkPkiMatch(cluster: Cluster, observed: ObservedState, store: 
         { code: 'pki-outdated', message: `${store.folder} is an older copy: it lacks a CA that this host trusts` },
         unknown.map((ca) => `the copy with ${ca.subject}, SHA-256 ${ca.fingerprint}`).join('; '),
       )
-    const renewed = authorities.find((ca) => known.some((each) => isSameCa(each, ca) && each.notAfter < ca.notAfter))
+    const renewed = authorities.find((ca) => known.every((each) => !isSameCa(each, ca) || each.notAfter < ca.notAfter))
     if (renewed !== undefined)
       return other(
         {
@@ -68,7 +68,7 @@ export function checkPkiMatch(cluster: Cluster, observed: ObservedState, store: 
         `the copy that trusts ${expected} alone`,
       )
     const unknownLeaf = [at.serverCert, at.peerCert]
-      .flatMap((path) => certificatesIn(on, path))
+      .flatMap((path) => certificatesIn(on, path).slice(0, 1))
       .find((leaf) => !store.knows(leaf.serial) && isOurs(store, leaf))
     if (unknownLeaf === undefined) return []
     return other(

@@ -28,6 +28,7 @@ import { peerPortProblems } from '../preflight/peer-port.ts'
 import type { StoredState } from '../state/state.ts'
 import { readSecrets } from './step-inputs.ts'
 import type { ParsedProbe } from '../observe/probe/parsed.ts'
+import { signerProblems } from '../preflight/signer.ts'
 
 /** Provides one etcd cluster to the engine: its probes, its desired state and its checks. */
 export class EtcdProvider implements Provider<DesiredState, ObservedState, StageTarget> {
@@ -53,7 +54,8 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     this.#cluster = clusterDuring?.(remaining) ?? remaining
     const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
     const isFirstUp = options.restores === undefined && options.operation === undefined
-    this.#pki = new ClusterPki({ ...options, state, cluster: this.#cluster, replacesRevoked, isFirstUp })
+    const isRecovery = options.restores !== undefined
+    this.#pki = new ClusterPki({ ...options, state, cluster: this.#cluster, replacesRevoked, isFirstUp, isRecovery })
   }
 
   /** Reads `pki/`, which the first check needs. */
@@ -117,6 +119,9 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
       ...(this.#options.caChange === undefined ? expiredCaProblems(this.#cluster, this.#ready, new Date()) : []),
       ...validityProblems(this.#cluster, observed, this.#ready, this.#restarted()),
       ...(this.#options.may === 'form' && !isIsolating ? peerPortProblems(this.#cluster, this.#ready) : []),
+      ...(this.#options.may === 'form'
+        ? signerProblems(this.#cluster, this.#ready, this.#pki.outdated(this.#ready, observed))
+        : []),
     ]
   }
 

@@ -40,11 +40,11 @@ export function openState(
   const passphrase = reveal && passphraseFrom(pki.passphrase, reveal)
   const folder = join(dirname(file), '.etcd-deploy')
   return {
-    openPki: () => openPki(pki.dir, name),
-    openPkiToSign: () => openPki(pki.dir, name, passphrase),
-    createPki: (tls, notBefore) => createPki(pki.dir, name, tls, notBefore, passphrase),
+    openPki: () => openPki(pki.dir, name, undefined, pki.signer),
+    openPkiToSign: () => openPki(pki.dir, name, passphrase, pki.signer),
+    createPki: (tls, notBefore) => createPki(pki.dir, name, tls, notBefore, passphrase, pki.signer),
     importPki: (ca, times) => createPkiFrom(pki.dir, name, ca, times, passphrase),
-    adoptPki: (tls, found) => createAdoptedPki(pki.dir, name, tls, found, passphrase),
+    adoptPki: (tls, found) => createAdoptedPki(pki.dir, name, tls, found, passphrase, pki.signer),
     async provePassphrase(store) {
       if (store === undefined) await passphrase?.('make')
       else await store.proveKey()

@@ -22,6 +22,8 @@ export const exempt: Readonly<Record<string, string>> = {
   'backup fetch': 'it changes no host, and its file appears whole or not at all',
   init: 'it works before there is a cluster, and writes one file',
   'certs issue': 'it works in pki/ alone, whose writers are killed in test/unit/pki/crash.test.ts',
+  'certs request': 'it reads the hosts, and works in pki/ alone, as certs issue does',
+  'certs accept': 'it works in pki/ alone, as certs issue does',
   'certs export': 'it reads pki/, and writes files elsewhere',
   'certs import-ca': 'it works in pki/ alone, as certs issue does',
 }

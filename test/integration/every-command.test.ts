@@ -13,6 +13,8 @@ import { versionOn } from './support/releases.ts'
 import { differing, servedSerials } from './support/served-certificates.ts'
 import { newSite, tarballOf, type Site } from './support/site.ts'
 import { wholeName } from '../../src/session/command-options.ts'
+import { companyCa } from '../unit/pki/signer/company-ca.ts'
+import { signByHand } from './signer/sign-by-hand.ts'
 
 // The life of one cluster, in which each command is used once. The directories beside this file test each of them in depth.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -150,6 +152,14 @@ test('a CA is imported, and down ends the cluster and keeps its data', async () 
   await run('down', ['--yes'])
   expect((await onHost('node1', 'pgrep -x etcd')).stdout).toBe('')
   expect(await hostOutput('node1', 'ls -d /var/lib/etcd/member*')).toMatch(/^(\S+\/member\.\d{4}-\S+\n)+$/)
+})
+
+test('requests are written for a CA that keeps its key, and its answers are accepted', async () => {
+  const ca = companyCa()
+  site.edit({ tls: { ...site.inventory.tls, signer: { ca: ca.issuing } } })
+  await run('certs request', ['--out', join(site.folder, 'requests')])
+  signByHand(ca, site.folder)
+  await run('certs accept', [join(site.folder, 'answers')])
 })
 
 test('adopt takes over an etcd that was set up by hand', async () => {

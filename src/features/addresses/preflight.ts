@@ -7,6 +7,7 @@ import { refuseEarly, refuseMismatch } from '../../session/preflight-run.ts'
 import type { Session } from '../../session/session.ts'
 import { suspendableOperations } from '../../engine/operation-traits.ts'
 import { operationName } from './operation-name.ts'
+import { ClusterPki } from '../../desired/cluster-pki.ts'
 
 /** Refuses moves that a run would refuse later, before the inventory is edited. Observes the hosts again, unless `observed` is given. */
 export async function refuseEarlyFor(
@@ -24,7 +25,7 @@ export async function refuseEarlyFor(
 
 /** Refuses new addresses for which no valid certificate could be issued, before the inventory is edited. */
 export async function refuseUnissuable(
-  { cluster, state }: Session,
+  { cluster, state, emit }: Session,
   moves: readonly Move[],
   observed: ObservedState,
 ): Promise<void> {
@@ -34,6 +35,8 @@ export async function refuseUnissuable(
   refuseForbiddingCa(moving(cluster, moves), observed, (kind) => store.ca(store.generation, kind))
   refuseWrongClock(observed, cluster.tls.leafDays)
   for (const ca of store.cas()) refuseClockBefore(ca, observed, Date.now())
+  // The certificates with both addresses come first, and also serve the last stage.
+  await new ClusterPki({ cluster: moving(cluster, moves), state, emit, isRecovery: true }).signAhead(store, observed)
 }
 
 /** Certificates contain addresses, but no ports. */

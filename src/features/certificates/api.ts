@@ -3,4 +3,5 @@ export { confirmOverwrite, issueClient, writeClientFiles } from './issue-client.
 export { checkPeerIsolation, isPeerIsolationDue, preparePeerIsolation } from './peers/isolate.ts'
 export { connectedClients } from './connected-clients.ts'
 export { provePeerIsolation } from './peers/verify.ts'
+export type { CertificateRequestStatus } from './signer/status.ts'
 export type { CertificateDue } from './status.ts'

@@ -57,7 +57,7 @@ async function writeForClients(
   const leaves = await clientLeaves(session, store, observed)
   const folder = join(store.folder, 'clients')
   await writeFiles([
-    { path: join(folder, 'ca.crt'), content: bundleOf(store.trust().server), mode: 0o600 },
+    { path: join(folder, 'ca.crt'), content: bundleOf(store.clientTrust()), mode: 0o600 },
     ...leaves.flatMap((leaf) =>
       handoutFiles(store, leaf).map(({ name, content }) => ({
         content,

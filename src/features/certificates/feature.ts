@@ -21,5 +21,6 @@ export const certificates: Feature = {
   status: async () => [
     (await import('./status.ts')).certificatesSection,
     (await import('./peers/status.ts')).peerPortSection,
+    (await import('./signer/status.ts')).signerSection,
   ],
 }

@@ -7,7 +7,7 @@ import { noteExported } from '../../pki/handed-out.ts'
 import { writeFiles } from '../../session/write-files.ts'
 import { refusedError } from '../../base/errors.ts'
 import { backdated } from '../../pki/backdated.ts'
-import { isSameCa, matchesKey, readCertificate, readCertificates, type Certificate } from '../../pki/certificate.ts'
+import { matchesKey, readCertificate, readCertificates, type Certificate } from '../../pki/certificate.ts'
 import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
 import { needStore, type LocalSession } from '../../session/local-session.ts'
 import { toleratedMs, wrongClock } from '../../desired/issue-times.ts'
@@ -109,8 +109,7 @@ async function foreignFiles(store: PkiStore, directory: string, name: string): P
 
 function isOurBundle(store: PkiStore, text: string): boolean {
   const bundle = readCertificates(text)
-  const isKnown = (ca: Certificate): boolean => store.authorities.some(({ certificate }) => isSameCa(certificate, ca))
-  return bundle.length > 0 && bundle.every(isKnown)
+  return bundle.length > 0 && bundle.every((ca) => store.knowsCa(ca))
 }
 
 /** Returns undefined if the path does not exist. A link or directory has no text, so it counts as a foreign file. */

@@ -51,6 +51,7 @@ function dueCertificates(facts: StatusFacts): CertificateDue[] {
       ...ofHost('admin', at.adminCert),
       ...ofHost('CA', at.peerCa),
       ...ofHost('CA', at.clientCa),
+      ...(cluster.pki.signer === undefined ? [] : ofHost('CA', at.adminCa)),
     ]
     return all.flatMap(({ use, notAfter, daysLeft: days, due: isDue }) =>
       isDue && notAfter !== null && days !== null ? [{ host, use, notAfter, daysLeft: days }] : [],

@@ -22,7 +22,7 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
   const store = needStore(session)
   if (cluster.tls.mode === 'server') {
     await confirmOverwrite(session, store, out, name)
-    await writeFiles([{ path: join(out, 'ca.crt'), content: bundleOf(store.trust().server), mode: 0o644 }])
+    await writeFiles([{ path: join(out, 'ca.crt'), content: bundleOf(store.clientTrust()), mode: 0o644 }])
     printNote(`${out}: ca.crt`)
     return { ca_file: join(dir, 'ca.crt') }
   }

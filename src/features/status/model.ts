@@ -4,7 +4,7 @@ import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 import type { CertificateStatus } from '../../observe/member-certificates.ts'
 import type { AuthStatus } from '../auth/api.ts'
 import type { BackupsStatus } from '../backups/api.ts'
-import type { CertificateDue } from '../certificates/api.ts'
+import type { CertificateDue, CertificateRequestStatus } from '../certificates/api.ts'
 import type { JournalStatus } from '../journal/api.ts'
 
 /**
@@ -38,6 +38,8 @@ export interface ClusterStatus {
   operation: OperationStatus | null
   drift: DriftStatus
   certificatesDue: CertificateDue[]
+  /** Certificates that wait for a person to sign them. Absent if there are none, or if this controller has no `pki/`. */
+  certificateRequests?: CertificateRequestStatus[]
   /** The client certificates on their machines. Absent if no client has `deliver`. */
   deliveries?: DeliveryStatus[]
   /** The certificates of clients without `deliver`. Absent if there are none, or if this controller has no `pki/`. */
@@ -66,7 +68,7 @@ export interface ClusterStatus {
 /** The keys that the sections of features add. */
 export type SectionsJson = Pick<
   ClusterStatus,
-  'certificatesDue' | 'deliveries' | 'clientCertificates' | 'backups' | 'journal' | 'auth'
+  'certificatesDue' | 'certificateRequests' | 'deliveries' | 'clientCertificates' | 'backups' | 'journal' | 'auth'
 >
 
 export interface QuorumStatus {

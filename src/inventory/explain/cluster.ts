@@ -1,7 +1,7 @@
 import { lookUp } from '../describe.ts'
 import { explainNode } from './node.ts'
 import { explained, secretText, values, type Explained } from './entry.ts'
-import type { BinarySource, Cluster, Paths } from '../model.ts'
+import type { BinarySource, Cluster, Paths, Signer } from '../model.ts'
 import { originsIn, type FindOrigin } from './origin.ts'
 import type { Path } from '../schema-keys.ts'
 
@@ -46,6 +46,10 @@ function isSource(binaries: Cluster['binaries']): binaries is BinarySource {
   return 'kind' in binaries
 }
 
+function signerValues({ ca, signWith = [], for: kinds, names, timeoutMs }: Signer, find: FindOrigin): Explained[] {
+  return values(find, ['tls', 'signer'], { ca, signWith, for: kinds, names, timeout: `${timeoutMs / 1000}s` })
+}
+
 function tlsOf({ tls, pki, deliveries = [] }: Cluster, find: FindOrigin): Explained[] {
   const { clientCertAuth = true, ipAddresses = true, revoked = [] } = tls
   const { mode, key, subject, sans, certificates, leafDays, caYears, clients } = tls
@@ -83,6 +87,7 @@ function tlsOf({ tls, pki, deliveries = [] }: Cluster, find: FindOrigin): Explai
       ),
     ),
     ...values(find, ['tls', 'pki'], { dir: pki.dir, ...passphrase }),
+    ...(pki.signer === undefined ? [] : signerValues(pki.signer, find)),
   ]
 }
 

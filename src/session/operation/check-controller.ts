@@ -41,7 +41,7 @@ export async function checkController(
   const store = await session.state.openPkiToSign()
   // The run refuses a missing pki/, or creates it before its first change.
   if (store !== undefined) {
-    const issues = leadsTo !== undefined && (await hasDue(session, store, leadsTo, observed))
+    const issues = leadsTo !== undefined && (await prepareDue(session, store, leadsTo, observed))
     if (issues || pki || clientFiles) refuseUnwritable(store.folder, 'certificates or facts about the cluster')
     if (issues || (clientFiles && lacksClientLeaf(store))) await store.proveKey()
     if (clientFiles)
@@ -58,15 +58,21 @@ export async function checkController(
   await confirmOlderFiles(stages, session, members)
 }
 
-/** Also throws if the CA or the clocks allow no valid certificate. A repair does not wait for those of clients. */
-async function hasDue(
+/**
+ * Returns true if certificates are due, and gets those of a signer. Throws if the CA or the clocks allow no valid certificate. A repair does
+ * not wait for those of clients.
+ */
+async function prepareDue(
   { state, emit }: Session,
   store: PkiStore,
   all: Cluster,
   observed: ObservedState,
 ): Promise<boolean> {
   const cluster = areAllHealthy(all, observed) ? all : { ...all, tls: { ...all.tls, clients: {} } }
-  return (await new ClusterPki({ cluster, state, emit }).toBeMade(store, hostsOf(cluster, observed))).length > 0
+  const [pki, hosts] = [new ClusterPki({ cluster, state, emit }), hostsOf(cluster, observed)]
+  const isDue = (await pki.toBeMade(store, hosts)).length > 0
+  if (isDue) await pki.signAhead(store, hosts)
+  return isDue
 }
 
 function lacksClientLeaf(store: PkiStore): boolean {

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { commandLines } from '../../docs/command-lines.ts'
 import { pages } from '../../docs/pages.ts'
+import { signer } from '../signer/page.ts'
 import { newSite } from '../support/site.ts'
 import { addresses } from './addresses.ts'
 import { auth } from './auth.ts'
@@ -16,8 +17,8 @@ import { upgrades } from './upgrades.ts'
 test('every page with commands is followed, and no expectation is about a command that no page has', async () => {
   const site = await newSite({ nodes: ['node1'] })
   onTestFinished(() => site.remove())
-  const all = [addresses, auth, certificates, everyDay, guides, members, restores, upgrades].flatMap((pagesOf) =>
-    Object.entries(pagesOf(site, readerAt(site))),
+  const all = [addresses, auth, certificates, everyDay, guides, members, restores, signer, upgrades].flatMap(
+    (pagesOf) => Object.entries(pagesOf(site, readerAt(site))),
   )
   expect(all.map(([page]) => page).toSorted()).toEqual(pages.filter((page) => commandLines(page).length > 0).toSorted())
   expect(all.flatMap(([page, followed]) => outdated(page, followed))).toEqual([])

@@ -37,7 +37,7 @@ describe.each(all.map(({ name, command }) => [name, command] as const))('%s --he
 })
 
 // These commands do not connect to hosts. Some print a file instead of JSON.
-const local = ['certs issue', 'certs export', 'certs import-ca', 'endpoints', 'inventory', 'monitoring']
+const local = ['certs issue', 'certs export', 'certs accept', 'certs import-ca', 'endpoints', 'inventory', 'monitoring']
 
 // These commands need no inventory.
 const alone = ['snapshot status', 'completion']

@@ -266,7 +266,7 @@ describe('an incomplete directory', () => {
 
   test.each([
     ['{', /is not a valid state file/],
-    ['{"version":4,"cluster":"prod"}', /newer etcd-deploy/],
+    ['{"version":5,"cluster":"prod"}', /newer etcd-deploy/],
     ['{"version":1,"cluster":"stage"}', /belongs to the cluster "stage", not to "prod"/],
   ])('is refused if its state is %s', async (text, message) => {
     await create()

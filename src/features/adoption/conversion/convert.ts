@@ -34,6 +34,7 @@ import { asksForUser, installRootCertificate, lendRootCertificate } from '../sur
 import { securePeerUrl } from './secure-peer-url.ts'
 import { refuseUnread } from '../survey/unread-hosts.ts'
 import { adopting } from '../change.ts'
+import { ClusterPki } from '../../../desired/cluster-pki.ts'
 
 export interface ConvertOptions extends OperationOptions, ConsentOptions, CaOptions {}
 
@@ -148,6 +149,9 @@ async function decide(
         await importCertificates(session, all, { clusterId, given })
       } else if (cluster.tls.mode !== 'off')
         await store.revoke(revocationsOf(all.values()), crlTimes(cluster, new Date()))
+      const signing = cluster.pki.signer && (await session.state.openPkiToSign())
+      if (signing !== undefined)
+        await new ClusterPki({ cluster, state: session.state, emit }).signAhead(signing, observed)
       const withBinaries = etcds.size === 0 ? session : await keepBinaries(session, etcds, observed)
       const ready = isRootLent ? await installRootCertificate(withBinaries, observed) : withBinaries
       await securePeerUrl(session, observed)

@@ -16,6 +16,7 @@ import { keyPem } from '../../../pki/keys.ts'
 import type { AdoptedPki } from '../../../pki/open.ts'
 import { Secret } from '../../../base/secret.ts'
 import type { Session } from '../../../session/session.ts'
+import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
 
 /**
  * Creates `pki/` with the certificates and keys that the members use now, so that a conversion changes none of them. Without TLS, it only records
@@ -36,7 +37,9 @@ export async function importCertificates(
   }
   const cas = await Promise.all(found.map((ca) => withKey(session, ca)))
   const leaves = (await Promise.all([...etcds].map(([name, etcd]) => leavesOf(session, name, etcd)))).flat()
-  const admin = cas[0]?.key === undefined ? await clientLeaf(session, etcds) : []
+  const [main] = cas
+  const isLost = main !== undefined && main.key === undefined && !isSignerOf(cluster.pki.signer, main.certificate)
+  const admin = isLost ? await clientLeaf(session, etcds) : []
   const pki: AdoptedPki = {
     cas,
     leaves: [...leaves, ...admin],

@@ -15,6 +15,7 @@ import type { Obstacle } from '../obstacles/obstacles.ts'
 import { runningLater, runningNow, type FuturePki, type ReadMember } from './running.ts'
 import { versionOf, type Survey } from '../survey/survey.ts'
 import { unkeptSettings } from '../obstacles/unkept.ts'
+import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
 
 /** One effect that the conversion changes. */
 export interface Difference extends Pick<Effect, 'access'> {
@@ -96,7 +97,7 @@ export const newCa = 'a new CA'
 
 /** `given`: the CAs whose keys the user has named. If a key is missing, the conversion adds a CA of its own. */
 export function futurePki(
-  { tls }: Cluster,
+  { tls, pki }: Cluster,
   etcds: readonly FoundEtcd[],
   { store, given = [] }: { store?: PkiStore | undefined; given?: readonly KeyPair[] } = {},
 ): FuturePki {
@@ -104,7 +105,9 @@ export function futurePki(
   const revoked = [...new Set([...found, ...(tls.revoked ?? []).map(canonicalSerial)])]
   if (store !== undefined) return { trusted: store.trust(), revoked, canIssue: store.canIssue }
   const cas = foundCas(new Map(etcds.map((etcd, index) => [String(index), etcd])), given)
-  const canIssue = cas.every((ca) => ca.given !== undefined || ca.at !== undefined)
+  const canIssue = cas.every(
+    (ca) => ca.given !== undefined || ca.at !== undefined || (ca === cas[0] && isSignerOf(pki.signer, ca.certificate)),
+  )
   const own = canIssue && cas.length > 0 ? [] : [{ subject: newCa, name: {}, fingerprint: '' }]
   const trusting = (ca: FoundCa | undefined) => [...(ca === undefined ? [] : [ca.certificate]), ...own]
   return { trusted: { client: trusting(cas[0]), peer: trusting(cas.at(-1)) }, revoked, canIssue }

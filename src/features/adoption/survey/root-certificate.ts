@@ -15,6 +15,9 @@ import { lend, newLoanFolder } from '../../../session/login/lend.ts'
 import type { Session } from '../../../session/session.ts'
 import { withKey } from '../conversion/import-certificates.ts'
 import { foundCas } from './found-cas.ts'
+import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
+import { requestedOf } from '../../../pki/signer/request.ts'
+import { signWithProgram } from '../../../pki/signer/sign-with-program.ts'
 
 /** With etcd's authentication on, a member answers only its users. True if no certificate on its host is one that may read. */
 export function asksForUser(observed: ObservedState): boolean {
@@ -31,7 +34,7 @@ interface Lending {
 }
 
 /**
- * Issues a certificate for the user root with the key of the members' CA, and lends it to the hosts. So all checks can run before anything
+ * Issues a certificate for the user root with the key or the signer of the members' CA, and lends it to the hosts. So all checks can run before anything
  * is written there or in `pki/`. Returns the cluster that logs in with it, or undefined if the key is unknown.
  */
 export async function lendRootCertificate(
@@ -40,17 +43,29 @@ export async function lendRootCertificate(
 ): Promise<Cluster | undefined> {
   const { cluster, connections, signal, ask } = session
   const [ca] = foundCas(etcds, given)
-  if (ca === undefined || (ca.given ?? ca.at) === undefined || ![...etcds.values()].every(logsInByCertificate))
-    return undefined
+  if (ca === undefined || ![...etcds.values()].every(logsInByCertificate)) return undefined
+  const { signer } = cluster.pki
+  const hasKey = (ca.given ?? ca.at) !== undefined
+  const program = !hasKey &&
+    isSignerOf(signer, ca.certificate) &&
+    signer?.signWith && { ...signer, signWith: signer.signWith }
+  if (!hasKey && !program) return undefined
   await check()
   const where = ca.given === undefined ? ` in ${ca.at?.key} on ${ca.at?.name}` : ''
-  const question = `etcd's authentication is on. Issue a certificate for its user root, with the key of the CA${where}?`
+  const question = `etcd's authentication is on. Issue a certificate for its user root, with ${program ? 'tls.signer' : `the key of the CA${where}`}?`
   if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
   const { certificate, key } = await withKey(session, ca)
-  if (key === undefined) return undefined
   const request = { kind: 'client', cn: 'root', subject: {}, days: 2, key: cluster.tls.key } as const
   const times = issueTimes(observed, Date.now(), request.days)
-  const leaf = await makeLeaf({ certificate, key }, { ...request, ...times, dnsNames: [], ipAddresses: [] })
+  const wanted = { ...request, ...times, name: adminName, dnsNames: [], ipAddresses: [] }
+  const leaf = program
+    ? await signWithProgram(program, wanted, {
+        requested: requestedOf(wanted, []),
+        ca: certificate,
+        isTaken: () => false,
+      })
+    : key && (await makeLeaf({ certificate, key }, wanted))
+  if (leaf === undefined) return undefined
   const folder = newLoanFolder()
   const paths = { cert: `${folder}/root.crt`, key: `${folder}/root.key` }
   const files = new Map([

@@ -41,7 +41,8 @@ function bypassWarnings({ observed }: StatusFacts): StatusWarning[] {
 function memberLoginWarnings({ cluster, observed }: StatusFacts, users: FoundAuth['users']): StatusWarning[] {
   if (!logsInByCertificate(cluster)) return []
   return reachedHosts(observed).flatMap(([host, on]) => {
-    const cn = certificatesIn(on, layoutOf(cluster).serverCert)[0]?.name.cn
+    const cn = certificatesIn(on, on.process?.environment['ETCD_CLIENT_CERT_FILE'] ?? layoutOf(cluster).serverCert)[0]
+      ?.name.cn
     if (cn === undefined || (users.get(cn) ?? []).length === 0) return []
     return {
       code: 'member-is-user',

@@ -2,11 +2,12 @@ import { Option, type Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '../../../base/errors.ts'
 import { revocationReasons, type RevocationReason } from '../../../pki/revocation-reasons.ts'
 import { acceptNewHostKeys, basic, verbose, withFile } from '../../../session/command-options.ts'
+import { addSignerCommands } from '../signer/cli.ts'
 
 export function addCerts(root: Command, end: (code: ExitCode) => void): void {
   const certs = root
     .command('certs')
-    .description('list, issue, export and revoke certificates; import a CA')
+    .description('list, issue, export and revoke certificates; import a CA; request them from your own')
     .exitOverride()
 
   basic(certs.command('list'), ['certs list', 'certs list prod.ts --json', 'certs list --local --max-days 30'])
@@ -75,6 +76,8 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
       'file with this passphrase; if neither option is given, the command asks for it if the key is encrypted',
     )
     .action(async (file, options) => end(await (await import('./import-ca.ts')).certsImportCa(withFile(options, file))))
+
+  addSignerCommands(certs, end)
 }
 
 function commas(text: string): string[] {

@@ -18,8 +18,12 @@ function authorityEntries(store: PkiStore, observed: readonly ObservedCertificat
   const ours = store.authorities.map((ca): CertificateEntry => {
     const { generation, certificate } = ca
     const kinds = kindsOf(store.authorities, ca)
-    const copies = onHosts.filter((each) => each.certificate.fingerprint === certificate.fingerprint)
     const trusted = store.trusted.includes(generation)
+    // One signer can serve several generations.
+    const isKept =
+      !trusted &&
+      store.trusted.some((other) => store.signerCa(other)?.certificate.fingerprint === certificate.fingerprint)
+    const copies = isKept ? [] : onHosts.filter((each) => each.certificate.fingerprint === certificate.fingerprint)
     const isImportedTarget = generation === store.importedTarget
     const missing = [...files.values()].filter(
       ({ host, name }) =>

@@ -51,7 +51,7 @@ async function exportPkcs12(session: LocalSession, store: PkiStore, leaf: Stored
   const flags = { flag: '--password', env: options.passwordEnv, file: options.passwordFile } as const
   const password = await secretOption(session, flags, { label: `password for ${leaf.name}.p12`, twice: true })
   if (password.reveal() === '') throw usageError('the password is empty')
-  const content = await makePkcs12(leaf, store.trust().server, { name: leaf.name, password })
+  const content = await makePkcs12(leaf, store.clientTrust(), { name: leaf.name, password })
   await replaceIfAllowed(session, file, content)
 }
 

@@ -6,6 +6,7 @@ import { namesLeftOut, refuseUnfitCa } from '../../../desired/ca-limits.ts'
 import { secretOption } from './options.ts'
 import { withLocalSession } from '../../../session/local-session.ts'
 import type { CommonOptions } from '../../../session/options.ts'
+import { refuseImportBesideSigner } from '../signer/rotation.ts'
 
 export interface ImportOptions extends CommonOptions {
   cert?: string
@@ -20,6 +21,7 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
   return withLocalSession(options, async (session) => {
     const { cluster, printNote, store } = session
     const source = sourceOf(options)
+    refuseImportBesideSigner(cluster)
     const now = new Date()
     const file = 'p12' in source ? source.p12 : source.key
     const flags = { flag: '--passphrase', env: options.passphraseEnv, file: options.passphraseFile } as const
@@ -77,7 +79,7 @@ function sourceOf({ cert, key, p12 }: ImportOptions): CaSource {
     cert !== undefined && p12 === undefined
       ? [
           'etcd-deploy signs the certificates of members itself, and needs the key of the CA for that',
-          'if your company gives its key to no one, ask it for an issuing CA for etcd alone, with the key; or import none: etcd-deploy up creates a CA',
+          'if your company gives its key to no one, let its CA sign: set tls.signer (docs/signer.md); or import none: etcd-deploy up creates a CA',
         ]
       : [],
   )

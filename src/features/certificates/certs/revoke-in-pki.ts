@@ -59,7 +59,7 @@ function bySerial(store: PkiStore, target: string): IssuedLeaf[] | string {
   const serial = canonicalSerial(target.replace(/^0x/i, '').replaceAll(':', ''))
   const leaf = store.issued.find((each) => each.serial === serial)
   if (leaf !== undefined) return [leaf]
-  const foreign = store.authorities.some(({ imported }) => imported)
+  const foreign = store.authorities.some(({ imported, isSigner }) => imported ?? isSigner)
   if (foreign && /^[0-9A-F]{1,40}$/.test(serial)) return serial
   const close = nearest(target, [...new Set(store.issued.map(({ name }) => name))])
   throw usageError(

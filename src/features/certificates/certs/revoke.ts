@@ -36,6 +36,8 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
     const inPki = async (report: (line: string) => void): Promise<void> => {
       if (plan.serials.length > 0) await revoke(store, plan, options.reason, crlTimes(cluster, new Date()))
       for (const serial of plan.serials) report(`revoked: ${serial}`)
+      if (store.issued.some(({ serial, requested }) => requested !== undefined && plan.serials.includes(serial)))
+        report('only the members of this cluster learn of the revocation: for other services, revoke it at your CA too')
     }
     if (store.formed === undefined) {
       await inPki(printNote)

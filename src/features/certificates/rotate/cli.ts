@@ -26,7 +26,10 @@ export function addRotateCerts(root: Command, end: (code: ExitCode) => void): vo
       'renew only certificates that expire within this time (30d); prints nothing if there are none',
       daysOption,
     )
-    .option('--ca', 'replace the CA in three stages: trust both CAs, renew all certificates, trust only the new CA')
+    .option(
+      '--ca',
+      'replace the CA, by that of tls.signer if it is set, in three stages: trust both CAs, renew all certificates, trust only the new CA',
+    )
     .option('--continue', 'continue the CA rotation after its pause')
     .option('--no-pause', 'skip all pauses, if no clients run outside the hosts')
     .option('--without <names>', withoutMachines)

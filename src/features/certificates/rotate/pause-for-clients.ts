@@ -21,7 +21,10 @@ export async function deliverAtPause(
   if (store === undefined) return false
   const { isComplete: isDelivered } = await afterRun(session, options, 'nothing')
   const dropped = aborting ? store.next : from
-  const isImported = store.authorities.some(({ generation, imported }) => imported === true && generation === dropped)
+  const isImported = store.authorities.some(
+    ({ generation, imported, isSigner, kinds }) =>
+      generation === dropped && (imported ?? (isSigner && kinds?.includes('client'))),
+  )
   const reasons = reasonsToPause(cluster, { clients: usableClients(store), isImported, isDelivered })
   const message =
     reasons.length === 0

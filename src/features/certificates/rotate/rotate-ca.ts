@@ -28,11 +28,15 @@ import { beginOperation } from '../../../session/operation/record.ts'
 import { rotating } from './change.ts'
 import { rotationName } from './operation-name.ts'
 import { afterRun, checkAfterRun } from '../../../session/after-run.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { differsFromSigner } from '../../../pki/signer/differs.ts'
+import { checkMoveToSigner, isBeyondRenewal, refuseImportBesideSigner, signAhead } from '../signer/rotation.ts'
 
 /** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
   if (session.on !== undefined)
     throw usageError('--on cannot be combined with --ca: all members must trust the same CAs')
+  if (options.to === 'imported') refuseImportBesideSigner(session.cluster)
   const store = await storeOf(session)
   // Throws if the unfinished rotation leads to another CA than the imported one.
   if (options.to === 'imported' && store.next !== undefined) await store.beginCa({ from: 'imported' })
@@ -62,7 +66,8 @@ async function decide(
   }
   const aborting = options.abort === true || own?.args['direction'] === 'back'
   const from = beganAt(store, own)
-  const expired = store.expiringCa(from).notAfter.getTime() <= hostsClockMs(observed, Date.now(), cluster.tls.leafDays)
+  const nowMs = hostsClockMs(observed, Date.now(), cluster.tls.leafDays)
+  const expired = store.expiringCa(from).notAfter.getTime() <= nowMs || isBeyondRenewal(store, from, nowMs)
   const rotation = { from, to: nextCa(session, observed, options), ...(expired && { restartTogether: true as const }) }
   const handedOut = store.issued.some(
     ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
@@ -80,7 +85,12 @@ async function decide(
       if (!aborting) refuseUnfit(session, store, observed, options)
       await session.state.provePassphrase(store)
       if (own === undefined && !expired && areAllHealthy(cluster, observed)) await checkAfterRun(session, options)
-      return aborting ? checkWayBack(store, from, options, expired) : []
+      if (aborting) return checkWayBack(store, from, options, expired)
+      // After its last stage has begun, a rotation needs no certificate.
+      if (caTargetOf(store, from) === 'trust the new') return []
+      refuse(session, checkMoveToSigner(cluster, store))
+      await signAhead(session, store, observed)
+      return []
     },
     needs: { pki: true, clientFiles: true },
     ask: async () => {
@@ -89,8 +99,10 @@ async function decide(
     },
     snapshot: { of: session },
     run: async (_, about) => {
-      const { rotateCa, replaceExpiredCa, abortCa } = await import('../../../../playbooks/rotate-ca.ts')
-      const playbook = aborting ? abortCa({ handedOut }) : expired ? replaceExpiredCa : rotateCa
+      const { rotateCa, replaceExpiredCa, abortCa, withLocalNames } = await import('../../../../playbooks/rotate-ca.ts')
+      const usual = aborting ? abortCa({ handedOut }) : expired ? replaceExpiredCa : rotateCa
+      const hasSigner = cluster.pki.signer !== undefined || store.trusted.some((ca) => store.signerCa(ca) !== undefined)
+      const playbook = hasSigner ? withLocalNames(usual) : usual
       const atPause = async (isPassed: boolean): Promise<boolean> => {
         const passes = await (isPassed
           ? deliveries.mayPass(session)
@@ -150,7 +162,9 @@ function nothingToDo(store: PkiStore, options: RotateOptions): string | undefine
     const last = store.authorities.findLast(({ imported }) => imported)
     return last?.generation === store.generation ? `${doneText(store)}; this is the last imported CA` : undefined
   }
-  const ageMs = Date.now() - store.ca().notBefore.getTime()
+  if (differsFromSigner(store)) return undefined
+  if (store.signerCa()?.kinds?.includes('client') === true) return `${doneText(store)}; this is the CA of tls.signer`
+  const ageMs = Date.now() - store.mainCa().notBefore.getTime()
   if (store.generation === 1 || ageMs > justRotatedMs) return undefined
   return `${doneText(store)}; this CA is younger than an hour, so no new one is created`
 }

@@ -5,7 +5,7 @@ import { scriptFailure } from '../../../engine/script-failure.ts'
 import { DeployError, refusedError, type ErrorFacts } from '../../../base/errors.ts'
 import type { FilePut } from '../../../host/host.ts'
 import type { Delivery } from '../../../inventory/model.ts'
-import { isSameCa, signedBy, type Certificate } from '../../../pki/certificate.ts'
+import { signedBy, type Certificate } from '../../../pki/certificate.ts'
 import { handoutFiles, newestOf } from '../../../pki/client-files.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { shellFile } from '../../../base/shell-file.ts'
@@ -155,7 +155,8 @@ function foreignFile(
 ): DeployError | undefined {
   const { client, machine, directory } = delivery
   const isOurs = (found: Certificate): boolean =>
-    (store?.authorities ?? []).some(({ certificate: ca }) => isSameCa(found, ca) || signedBy(found, ca))
+    store !== undefined &&
+    (store.knowsCa(found) || store.authorities.some(({ certificate }) => signedBy(found, certificate)))
   for (const [name, { certificates }] of observed.files) {
     const foreign = certificates.find((each) => !isOurs(each))
     if (foreign === undefined) continue

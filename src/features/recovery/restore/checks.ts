@@ -32,7 +32,7 @@ export async function checkRestore(
 ): Promise<Problem[]> {
   const { cluster, emit, signal } = session
   const observed = await observeWithPeers(session)
-  const pki = new ClusterPki({ cluster, state: session.state, emit, replacesRevoked: true })
+  const pki = new ClusterPki({ cluster, state: session.state, emit, replacesRevoked: true, isRecovery: true })
   const store = await pki.open()
   const restores = { ...snapshot, sha256: '', isProven: true }
   const facts = { cluster, store, isFormed: false, left: store?.left ?? [] }
@@ -45,6 +45,7 @@ export async function checkRestore(
     ...(await thrownBy(async () => {
       const isSigning = (await pki.toBeMade(store, observed)).length > 0 || lacksCertificates(cluster, store)
       if (isSigning && purpose === 'restore') await session.state.provePassphrase(store)
+      if (isSigning && purpose === 'restore' && store !== undefined) await pki.signAhead(store, observed)
     })),
     ...(await thrownBy(async () => refuseUnwritable(store?.folder ?? cluster.pki.dir, 'the new cluster'))),
   ]

@@ -1,0 +1,68 @@
+import { layoutOf } from '../etcd/layout.ts'
+import type { Cluster } from '../inventory/model.ts'
+import type { Certificate } from '../pki/certificate.ts'
+import { namesHost } from '../pki/names-host.ts'
+import { reissueReasons } from '../pki/reissue.ts'
+import type { PkiStore, StoredLeaf } from '../pki/store.ts'
+import { admittingNames } from './allowed-names.ts'
+import type { NamedRequest } from './certificate-requests.ts'
+
+/** Whether a member or client could not connect with a certificate that another CA or tool has issued. */
+export function lacksNeeded(certificate: Certificate, { spare = [], ...desired }: NamedRequest): boolean {
+  if (desired.allowedCns?.includes(certificate.name.cn ?? '') === false) return true
+  return [...desired.dnsNames, ...desired.ipAddresses].some(
+    (name) => !namesHost(certificate, name) && !spare.includes(name),
+  )
+}
+
+export function isSignedElsewhere(store: PkiStore, { kind }: Pick<NamedRequest, 'kind'>): boolean {
+  return store.signerCa()?.kinds?.includes(kind) === true
+}
+
+/** With `tls.signer.names: 'needed'`, leaves out names such as localhost, which many CAs refuse. */
+export function narrowedRequest(request: NamedRequest, cluster: Cluster): NamedRequest {
+  if (cluster.pki.signer?.names !== 'needed') return request
+  const admitting = admittingNames(cluster, request.kind === 'peer' ? 'peer' : 'client', [])
+  const stays = (name: string): boolean => request.spare?.includes(name) !== true || admitting.includes(name)
+  return { ...request, dnsNames: request.dnsNames.filter(stays), ipAddresses: request.ipAddresses.filter(stays) }
+}
+
+/**
+ * Compares a certificate of a signer with the inventory. `unusable`: something does not work until it is replaced. `outdated`: it works, but
+ * a new one would have other names, another subject or another type of key.
+ */
+export function fitOf(
+  leaf: StoredLeaf,
+  request: NamedRequest,
+  { ca, mayName }: { ca: Certificate; mayName: ReadonlySet<string> },
+): 'fits' | 'outdated' | 'unusable' {
+  const { certificate, requested } = leaf
+  if (lacksNeeded(certificate, request)) return 'unusable'
+  // The members of an adopted cluster keep their certificates until the next rotation.
+  if (requested === undefined) return 'fits'
+  if (request.kind === 'client' && requested.cn !== request.cn) return 'unusable'
+  const { cn, subject, dnsNames, ipAddresses } = requested
+  const asRequested = { ...certificate, name: { ...subject, cn }, dnsNames, ipAddresses, usages: [] }
+  const reasons = reissueReasons({ ...leaf, certificate: asRequested }, { ...request, ca, mayName })
+  return reasons.length > 0 ? 'outdated' : 'fits'
+}
+
+/** The certificate of a member's server, with the CAs that a client needs if it trusts only the company's root. */
+export function serverChain(store: PkiStore | undefined, leaf: StoredLeaf | undefined): Certificate[] {
+  const ca = leaf && store?.signerCa(leaf.ca)
+  if (ca === undefined) return []
+  return [ca.certificate, ...(ca.chain ?? [])].filter(({ subject, issuer }) => subject !== issuer)
+}
+
+/** Whether a signer signs only the servers, now or on either side of a rotation. Members then reject server certificates as clients. */
+export function isServerCaApart({ pki }: Cluster, store: PkiStore | undefined): boolean {
+  const signed = store === undefined ? [pki.signer?.for] : store.trusted.map((ca) => store.signerCa(ca)?.kinds)
+  return signed.some((kinds) => kinds?.includes('client') === false)
+}
+
+/** etcd's JSON gateway connects to its own member with the server certificate, unless it has another one. The peer certificate is of our CA. */
+export function gatewayVariables(cluster: Cluster, store: PkiStore | undefined): Record<string, string> {
+  if (cluster.tls.mode !== 'mutual' || !isServerCaApart(cluster, store)) return {}
+  const { peerCert, peerKey } = layoutOf(cluster)
+  return { ETCD_CLIENT_CERT_FILE: peerCert, ETCD_CLIENT_KEY_FILE: peerKey }
+}

@@ -1,0 +1,102 @@
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { combineErrors, DeployError, exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import type { Certificate } from '../../../pki/certificate.ts'
+import type { PendingRequest } from '../../../pki/signer/pending.ts'
+import { readCertificateFile } from '../../../pki/signer/read-file.ts'
+import { labelOf } from '../../../pki/signer/request.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { withLocalSession } from '../../../session/local-session.ts'
+import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import { outstanding, refuseUnlessByHand } from './by-hand.ts'
+
+/** Keeps the good answers even if others are wrong, so that only those go back to the CA. Changes no host. */
+export function certsAccept(paths: readonly string[], options: CommonOptions): Promise<ExitCode> {
+  return withLocalSession(options, async ({ cluster, store, printNote }) => {
+    refuseUnlessByHand(cluster)
+    if (store === undefined)
+      throw usageError(
+        `${cluster.pki.dir} has no requests of ${cluster.name}`,
+        'use the pki/ directory with which certs request has run',
+      )
+    const { answers, notes, errors } = readAnswers(store, paths.flatMap(filesIn))
+    await store.signing.accept(answers)
+    for (const note of notes) printNote(note)
+    const open = outstanding(store)
+    if (open.length > 0) printNote(`still outstanding: ${open.map(labelOf).join(', ')}`)
+    else if (store.signing.pending.length > 0)
+      printNote(
+        `all requests are answered: run the paused command again, or else etcd-deploy up${namedInventory(options)}`,
+      )
+    if (errors.length > 0) throw combineErrors(errors, `${errors.length} answers were not accepted`)
+    return exitCode.done
+  })
+}
+
+export interface ReadAnswers {
+  answers: Map<PendingRequest, Certificate>
+  notes: string[]
+  errors: DeployError[]
+}
+
+/** Finds the request of each certificate by its key. */
+export function readAnswers(store: PkiStore, files: readonly string[]): ReadAnswers {
+  const read: ReadAnswers = { answers: new Map(), notes: [], errors: [] }
+  const collecting = (work: () => void): void => {
+    try {
+      work()
+    } catch (error) {
+      if (!(error instanceof DeployError)) throw error
+      read.errors.push(error)
+    }
+  }
+  let leaves = 0
+  for (const file of files)
+    collecting(() => {
+      // A CA among the answers is their chain, unless a profile has made one of a request.
+      const own = readCertificateFile(file).filter((each) => !each.isCa || store.signing.requestOf(each) !== undefined)
+      if (own.length === 0) read.notes.push(`${file}: skipped, as it contains only CAs`)
+      for (const certificate of own) collecting(() => take(store, read, certificate, file))
+      leaves += own.length
+    })
+  if (leaves === 0 && read.errors.length === 0)
+    read.errors.push(
+      usageError('these files contain no answer to a request', 'name the certificates that the CA has issued'),
+    )
+  return read
+}
+
+function take(store: PkiStore, { answers, notes }: ReadAnswers, certificate: Certificate, file: string): void {
+  const pending = store.signing.requestOf(certificate)
+  if (pending === undefined) {
+    if (!store.knows(certificate.serial)) throw unrequested(certificate, file)
+    notes.push(`${file}: "${certificate.subject}" is already in use, or was replaced`)
+    return
+  }
+  const others = [...answers].flatMap(([each, answer]) => (each === pending ? [] : [answer]))
+  store.signing.check(pending, certificate, others, file)
+  if (store.signing.answerOf(pending)?.fingerprint !== certificate.fingerprint) answers.set(pending, certificate)
+  notes.push(`accepted ${labelOf(pending)}, valid until ${certificate.notAfter.toISOString().slice(0, 10)}`)
+}
+
+function unrequested({ subject }: Certificate, file: string): DeployError {
+  return new DeployError({
+    code: 'answer-unrequested',
+    message: `${file}: no outstanding request has the key of "${subject}"`,
+    next: [
+      'the CA must sign the request file itself, not create a key of its own',
+      'to write the outstanding requests again: etcd-deploy certs request --out DIR',
+    ],
+    exitCode: exitCode.usage,
+  })
+}
+
+/** Answers are often saved beside their requests. */
+function filesIn(path: string): string[] {
+  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return [path]
+  return readdirSync(path, { withFileTypes: true })
+    .filter((entry) => !entry.isDirectory() && !/^\.|\.csr$|^(thumbs\.db|desktop\.ini)$/i.test(entry.name))
+    .map(({ name }) => join(path, name))
+    .toSorted()
+}

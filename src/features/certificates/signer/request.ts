@@ -1,0 +1,98 @@
+import { join, resolve } from 'node:path'
+
+import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { ClusterPki } from '../../../desired/cluster-pki.ts'
+import { issueTimes } from '../../../desired/issue-times.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
+import { reached, type ObservedState } from '../../../observe/state.ts'
+import { loadRequest, type PendingRequest } from '../../../pki/signer/pending.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { refuseUnwritable } from '../../../pki/writable.ts'
+import { checkPkiMatch } from '../../../preflight/pki-match.ts'
+import { withLocalSession } from '../../../session/local-session.ts'
+import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import { refuseMismatch } from '../../../session/preflight-run.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import { writeFiles } from '../../../session/write-files.ts'
+import { countText } from '../../../ui/units.ts'
+import { outstanding, refuseUnlessByHand } from './by-hand.ts'
+import { requestAllDue } from './due-requests.ts'
+
+export interface RequestOptions extends CommonOptions {
+  out?: string
+  discard?: true
+}
+
+/** Reads the hosts, because certificates contain their names and addresses. A second run writes the same requests. */
+export function certsRequest(options: RequestOptions): Promise<ExitCode> {
+  if (options.discard === true) return discard(options)
+  return withSession({ command: 'certs request' }, options, async (session) => {
+    const { cluster, emit } = session
+    const note = (message: string): void => emit({ type: 'note', message })
+    refuseUnlessByHand(cluster)
+    const directory = resolve(options.out ?? 'requests')
+    refuseUnwritable(directory, 'the requests')
+    const observed = await observeHosts(session)
+    const store = await storeFor(session, observed)
+    // Without TLS, only a paused `tls enable` has made requests.
+    if (cluster.tls.mode !== 'off') await requestAllDue(session, store, observed)
+    for (const { name } of cluster.nodes.filter((node) => reached(observed, node.name) === undefined))
+      emit({ type: 'warning', host: name, message: 'no new request was made for it, as its host could not be read' })
+    const files = outstanding(store).map((pending, _, all) => ({
+      pending,
+      path: join(directory, fileNameOf(cluster.name, pending, all)),
+    }))
+    await writeFiles(
+      files.map(({ pending, path }) => ({ path, content: loadRequest(store.folder, pending), mode: 0o644 })),
+    )
+    for (const { pending, path } of files) note(`${path}: ${describe(pending)}`)
+    note(
+      files.length === 0
+        ? 'no request is due'
+        : `give ${countText(files.length, 'request')} to the CA, then take its answers: etcd-deploy certs accept FILES${namedInventory(options)}`,
+    )
+    return exitCode.done
+  })
+}
+
+/** Before the first `up`, creates `pki/` after the same checks: hosts with a cluster must never meet a second one. */
+async function storeFor(session: Session, observed: ObservedState): Promise<PkiStore> {
+  const { cluster, state, emit } = session
+  const store = await state.openPkiToSign()
+  refuse(session, checkPkiMatch(cluster, observed, store))
+  const pki = new ClusterPki({ cluster, state, emit, isFirstUp: true })
+  if (store !== undefined) return pki.withSigner(store, observed)
+  await refuseMismatch(session, observed, { may: 'form' })
+  const created = await state.createPki(cluster.tls, issueTimes(observed, Date.now(), cluster.tls.leafDays).notBefore)
+  const peerName = pki.peerName(undefined, { kind: 'bootstrap', token: '' })
+  if (peerName !== undefined) await created.setPeerName(peerName)
+  return created
+}
+
+function discard(options: RequestOptions): Promise<ExitCode> {
+  return withLocalSession(options, async ({ store, printNote }) => {
+    if (options.out !== undefined) throw usageError('--discard writes no requests, so it takes no --out')
+    const count = store?.signing.pending.length ?? 0
+    await store?.signing.discard()
+    printNote(`discarded ${countText(count, 'request')}; answers to them are no longer accepted`)
+    return exitCode.done
+  })
+}
+
+/** A member has two requests of one kind if its renewal and its new address both wait. */
+function fileNameOf(cluster: string, pending: PendingRequest, all: readonly PendingRequest[]): string {
+  const { name, kind, revision } = pending
+  const isFirst = all.find((other) => other.name === name && other.kind === kind) === pending
+  // Windows allows no colon in a name.
+  return `${cluster}-${name.replaceAll(':', '_')}-${kind}${isFirst ? '' : `-${revision}`}.csr`
+}
+
+function describe({ requested: { cn, usages, dnsNames, ipAddresses } }: PendingRequest): string {
+  const names = [...dnsNames, ...ipAddresses]
+  return [
+    cn === undefined ? 'no common name' : `CN=${cn}`,
+    usages.join(' and '),
+    ...(names.length > 0 ? [names.join(', ')] : []),
+  ].join('; ')
+}

@@ -1,0 +1,11 @@
+import type { PkiStore } from '../store.ts'
+import { issuingCaOf } from './issuing-ca.ts'
+
+/** Whether this generation has another signer than the inventory, or only one of them has a signer. Throws if its file is unreadable. */
+export function differsFromSigner(store: PkiStore, generation = store.generation): boolean {
+  const { signer } = store.signing
+  const used = store.signerCa(generation)
+  if (signer === undefined || used === undefined) return signer !== undefined || used !== undefined
+  const { fingerprint } = issuingCaOf(signer).certificate
+  return used.certificate.fingerprint !== fingerprint || used.kinds?.join() !== signer.for.join()
+}

@@ -1,0 +1,67 @@
+import { createPublicKey } from 'node:crypto'
+
+import type { Secret } from '../../base/secret.ts'
+import { keyPem, makeKey } from '../keys.ts'
+import { usagesOf, type LeafKind, type LeafRequest } from '../leaf.ts'
+import { library, nameOf, signing } from '../x509.ts'
+
+/** A certificate to get from a signer. */
+export type WantedLeaf = Omit<LeafRequest, 'notBefore'> & {
+  name: string
+  /** The only common names that members admit. */
+  allowedCns?: readonly string[] | undefined
+}
+
+/** The content of a request. A signer may add to it, so later runs compare the inventory with this, not with the certificate. */
+export type Requested = Pick<LeafRequest, 'cn' | 'subject' | 'key' | 'dnsNames' | 'ipAddresses'> & {
+  usages: string[]
+  /** etcd reads the common name, so the signer must not change it. */
+  keepsCn: boolean
+}
+
+/** `kinds`: all that this signer signs. If members do not admit its certificates, the gateway does not use the server certificate. */
+export function requestedOf(wanted: WantedLeaf, kinds: readonly LeafKind[]): Requested {
+  const { kind, cn, subject, key, dnsNames, ipAddresses, allowedCns } = wanted
+  const usages = kind === 'server' && !kinds.includes('client') ? ['serverAuth'] : usagesOf(kind)
+  return { cn, subject, key, dnsNames, ipAddresses, usages, keepsCn: kind === 'client' || allowedCns !== undefined }
+}
+
+/** Whether a certificate for the request `made` also serves as one for `wanted`. */
+export function covers(made: Requested, wanted: Requested): boolean {
+  const subjectText = ({ subject }: Requested): string => Object.entries(subject).map(String).toSorted().join('\n')
+  return (
+    made.cn === wanted.cn &&
+    made.key === wanted.key &&
+    subjectText(made) === subjectText(wanted) &&
+    (['dnsNames', 'ipAddresses', 'usages'] as const).every((of) => wanted[of].every((each) => made[of].includes(each)))
+  )
+}
+
+/** A new private key, and its request as PKCS#10 in PEM. */
+export async function makeRequest(requested: Requested): Promise<{ key: Secret; request: string }> {
+  const [x509, key] = await Promise.all([library(), makeKey(requested.key)])
+  const { signingKey, signingAlgorithm } = await signing(key)
+  const names = [
+    ...requested.dnsNames.map((value) => ({ type: 'dns' as const, value })),
+    ...requested.ipAddresses.map((value) => ({ type: 'ip' as const, value })),
+  ]
+  const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags
+  const keyUsage = requested.key.startsWith('rsa') ? digitalSignature | keyEncipherment : digitalSignature
+  const usages = requested.usages as ('serverAuth' | 'clientAuth')[]
+  const made = await x509.Pkcs10CertificateRequestGenerator.create({
+    name: nameOf(x509, { ...requested.subject, cn: requested.cn }),
+    keys: { privateKey: signingKey, publicKey: createPublicKey(key).toCryptoKey(signingAlgorithm, true, ['verify']) },
+    signingAlgorithm,
+    extensions: [
+      new x509.KeyUsagesExtension(keyUsage, true),
+      new x509.ExtendedKeyUsageExtension(usages.map((usage) => x509.ExtendedKeyUsage[usage])),
+      ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
+    ],
+  })
+  return { key: keyPem(key), request: `${made.toString('pem')}\n` }
+}
+
+/** `node1 (server)`. */
+export function labelOf({ name, kind }: { name: string; kind: LeafKind }): string {
+  return `${name} (${kind})`
+}

@@ -1,0 +1,76 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { ClusterPki, type PkiOptions } from '../../../src/desired/cluster-pki.ts'
+import { gatewayVariables } from '../../../src/desired/signed-certificates.ts'
+import type { Cluster, Signer } from '../../../src/inventory/model.ts'
+import { signerProblems } from '../../../src/preflight/signer.ts'
+import { openState } from '../../../src/state/state.ts'
+import { cluster, host } from '../observe/samples.ts'
+import { temporaryFolder } from '../pki/openssl.ts'
+import { companyCa } from '../pki/signer/company-ca.ts'
+import { signedStore, signerOf } from '../pki/signer/signed-store.ts'
+
+const ca = companyCa()
+const sample = cluster({ tls: { mode: 'mutual' } })
+const one = { ...sample, nodes: sample.nodes.slice(0, 1) }
+const observed = { hosts: new Map([['node1', host(one, 'node1')] as const]) }
+const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
+
+function withSigner(signer: Signer | undefined, dir = join(temporaryFolder(), 'pki')): Cluster {
+  return { ...one, pki: { dir, ...(signer && { signer }) } }
+}
+
+function pkiOf(of: Cluster, options: Partial<PkiOptions> = {}): ClusterPki {
+  return new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, ...options })
+}
+
+async function dueIn(of: Cluster, options?: Partial<PkiOptions>): Promise<string[]> {
+  const pki = pkiOf(of, options)
+  const store = await pki.open()
+  return store === undefined ? [] : pki.due(store, observed).map(({ name, kind }) => `${name} ${kind}`)
+}
+
+test('what a signer adds to a certificate makes none due, and a recovery asks only for what members lack', async () => {
+  const renaming = '[ {use} = client ] && cn=root || cn=other; "$@" -subj "/O=Added/CN=$cn"'
+  const signer = signerOf({ ca: ca.chain, signWith: ['sh', '-c', renaming, '-', ...ca.signWith()] })
+  const of = withSigner(signer)
+  await pkiOf(of).write(undefined, observed, formed)
+  expect(await dueIn(of)).toEqual([])
+  const edited = { ...of, tls: { ...of.tls, subject: { organization: 'New' }, clients: { app: { cn: 'app' } } } }
+  expect(await dueIn(edited)).toContain('app client')
+  expect(await dueIn(edited, { isRecovery: true })).toEqual([])
+  const named = { ...edited, tls: { ...edited.tls, sans: ['etcd.example.com'] } }
+  expect(await dueIn(named, { isRecovery: true })).toEqual(['node1 server'])
+})
+
+test('a CA that has signed nothing follows the inventory, and one that has is only reported', async () => {
+  const wrong = withSigner(signerOf({ ca: ca.root, signWith: ca.signWith() }))
+  await expect(pkiOf(wrong).write(undefined, observed, formed)).rejects.toMatchObject({ code: 'signer-answer-unfit' })
+  const own = withSigner(undefined, wrong.pki.dir)
+  const store = await pkiOf(own).write(await pkiOf(own).open(), observed, formed)
+  expect([store.trusted, store.signerCa(), signerProblems(own, store, [])]).toEqual([[2], undefined, []])
+  const later = withSigner(signerOf({ ca: ca.chain, for: ['server'] }), wrong.pki.dir)
+  const kept = await pkiOf(later).write(await pkiOf(later).open(), observed, formed)
+  expect(signerProblems(later, kept, [])).toMatchObject([{ warning: true, error: { code: 'signer-differs' } }])
+})
+
+test.each<[string, Partial<Signer>, boolean]>([
+  ['an issuing CA for all, by default', {}, true],
+  ['an issuing CA for all, by choice', { isForChosen: true }, false],
+  ['a root for all, by choice', { ca: ca.root, isForChosen: true }, true],
+  ['a root for servers', { ca: ca.root, for: ['server'], isForChosen: true }, false],
+])('warns of strangers only as needed with %s', (_, settings, warns) => {
+  const codes = signerProblems(withSigner(signerOf({ ca: ca.chain, ...settings })), undefined, []).map(
+    ({ error }) => error.code,
+  )
+  expect(codes).toEqual(warns ? ['signer-admits-others'] : [])
+})
+
+test("the gateway has the peer certificate from the first stage of a rotation to for: ['server'] on", async () => {
+  const of = withSigner(signerOf({ ca: ca.chain, for: ['server'] }))
+  await signedStore(undefined, of.pki.dir)
+  const store = await openState({ ...of, name: 'prod' }).openPkiToSign()
+  expect(gatewayVariables(of, store)).toEqual({})
+  await store?.beginCa({ from: 'new', key: 'ecdsa-p256', subject: {}, years: 1, notBefore: new Date() })
+  expect(gatewayVariables(of, store)).toMatchObject({ ETCD_CLIENT_CERT_FILE: '/etc/etcd/tls/peer.crt' })
+})
