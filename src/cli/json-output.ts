@@ -6,6 +6,10 @@ import type { CheckJson } from '../features/check/model.ts'
 import type { EndpointsJson } from '../features/clients/endpoints/command.ts'
 import type { InitJson } from '../features/cluster/init/command.ts'
 import type { HistoryJson } from '../features/history/command.ts'
+import type { KeysDiffJson } from '../features/keys/diff.ts'
+import type { KeyJson } from '../features/keys/get.ts'
+import type { KeysLogJson } from '../features/keys/log/text.ts'
+import type { KeysRestoredJson } from '../features/keys/restore/apply.ts'
 import type { MembersJson } from '../features/members/list.ts'
 import type { SavedSnapshotJson } from '../features/backups/snapshot/save.ts'
 import type { SnapshotStatusJson } from '../features/backups/snapshot/status.ts'
@@ -46,6 +50,14 @@ export interface JsonOutput {
   adopt: AdoptJson | ErrorLine
   /** A line of `backup list`. */
   'backup-list': BackupsJson | ErrorLine
+  /** A line of `keys log`. */
+  'keys-log': KeysLogJson | ErrorLine
+  /** A line of `keys diff`. */
+  'keys-diff': KeysDiffJson | ErrorLine
+  /** A line of `keys get`. */
+  'keys-get': KeyJson | ErrorLine
+  /** A line of `keys restore`; its result has the type `keys-restored`. */
+  'keys-restore': KeysRestoredJson | EventLine
   /** A line of `exec`. */
   exec: HostLine | ErrorLine | WarningLine
   /** A line of `exec --rolling`. */

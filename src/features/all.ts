@@ -10,6 +10,7 @@ import { cluster } from './cluster/feature.ts'
 import { exec } from './exec/feature.ts'
 import { history } from './history/feature.ts'
 import { journal } from './journal/feature.ts'
+import { keys } from './keys/feature.ts'
 import { members } from './members/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { recovery } from './recovery/feature.ts'
@@ -30,6 +31,7 @@ export const allFeatures: readonly Feature[] = [
   backups,
   journal,
   recovery,
+  keys,
   space,
   check,
   monitoring,

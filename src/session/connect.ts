@@ -121,6 +121,10 @@ const shortTimeoutsMs: Partial<Record<string, number>> = {
   'certs list': 5000,
   'member list': 5000,
   'snapshot save': 5000,
+  'keys log': 5000,
+  'keys diff': 5000,
+  'keys get': 5000,
+  'keys restore': 5000,
   'certs revoke': 10_000,
 }
 

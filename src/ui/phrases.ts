@@ -17,6 +17,9 @@ export function asksForChanges(command: string): boolean {
     'backup fetch',
     'backup now',
     'snapshot test',
+    'keys log',
+    'keys diff',
+    'keys get',
   ].includes(command)
 }
 

@@ -5,6 +5,7 @@ import { authOperations } from './operations/auth.ts'
 import { backupOperations } from './operations/backups.ts'
 import { certificateOperations } from './operations/certificates.ts'
 import { checkOperations } from './operations/check.ts'
+import { keyOperations } from './operations/keys.ts'
 import { maintenanceOperations } from './operations/maintenance.ts'
 import { memberOperations } from './operations/members.ts'
 import { recoverOperations } from './operations/recover.ts'
@@ -21,6 +22,7 @@ export const operations: readonly Operation[] = [
   ...checkOperations,
   ...adoptOperations,
   ...backupOperations,
+  ...keyOperations,
   ...recoverOperations,
   ...upgradeOperations,
 ]

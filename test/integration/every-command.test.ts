@@ -104,6 +104,15 @@ test('a member is replaced, removed and added', async () => {
   await expectData()
 })
 
+test('a deleted key is found in the history and comes back', async () => {
+  await hostOutput('node1', 'etcdctl del kept')
+  const [, revision = ''] = /--revision (\d+)/.exec(await run('keys log', ['kept'])) ?? []
+  expect(await run('keys get', ['kept', '--revision', revision])).toBe('yes')
+  expect(await run('keys diff', ['--revision', revision], { codes: [4] })).toContain('deleted  kept')
+  await run('keys restore', ['kept', '--revision', revision, '--yes'])
+  await expectData()
+})
+
 test('deleted data comes back from a snapshot', async () => {
   const [name = ''] = /\d{4}[\dTZ-]+-node1/.exec(await run('backup list')) ?? []
   await run('backup fetch', [name, 'fetched.db'])

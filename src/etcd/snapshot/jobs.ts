@@ -7,11 +7,14 @@ import { sizesOf } from './growth.ts'
 import { snapshotContents, type StoredRevision } from './snapshot-contents.ts'
 import { keysHash } from './snapshot-hash.ts'
 import { snapshotSum } from './snapshot-sum.ts'
+import { spoolRange, type RangeOrder } from './spool-range.ts'
 
 export interface JobInput {
   /** All threads of a process share their open files. */
   descriptor: number
   sizeBytes: number
+  /** For `range`. */
+  range?: RangeOrder
   /** For `sum`: the file is still being written, and `sizeBytes` is only an estimate. */
   growth?: BigInt64Array
   /** For `contents`: report all revisions. */
@@ -41,6 +44,8 @@ export const jobs = {
     }
     return snapshotSum(counted, growth === undefined ? [sizeBytes] : sizesOf(growth))
   },
+
+  range: ({ descriptor, sizeBytes, range }: JobInput) => spoolRange(bytesOf(descriptor), sizeBytes, range),
 
   contents({ descriptor, sizeBytes, listsRevisions }: JobInput, send: Send) {
     let revisions: Extract<Report, { revisions: unknown }>['revisions'] = []

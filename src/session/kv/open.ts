@@ -17,23 +17,15 @@ import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import type { Session } from '../session.ts'
 
-/** Another etcd than the member, such as a throwaway one. The paths are those of its host. Without `ca`, it is not verified. */
-export interface OtherEtcd {
-  url: string
-  ca?: string
-  cert?: string
-  key?: string
-}
-
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 
 /**
  * Connects to the member of a host through SSH, and logs in as etcdctl does there. The certificate and the password come from the host, and
  * stay in memory. Observe the hosts first: that finds members of other tools, and lends a password that a host lacks. Close the client.
  */
-export async function openKv(context: Context, name: NodeName, other?: OtherEtcd): Promise<KvClient> {
+export async function openKv(context: Context, name: NodeName): Promise<KvClient> {
   const host = hostOf(context.connections, name)
-  const access = await readAccess(context, host, other)
+  const access = await readAccess(context, host)
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(30_000)])
   let socket: Duplex | undefined
   try {
@@ -57,11 +49,10 @@ interface Access {
   passwords: Secret<Uint8Array>[]
 }
 
-async function readAccess({ cluster, signal }: Context, host: Host, other: OtherEtcd | undefined): Promise<Access> {
+async function readAccess({ cluster, signal }: Context, host: Host): Promise<Access> {
   const node = cluster.nodes.find(({ name }) => name === host.name)
   if (node === undefined) throw new TypeError(`${host.name} is no node`)
-  const more = other === undefined ? [] : [other.url, other.ca ?? '', other.cert ?? '', other.key ?? '']
-  const script = { text: readAccessScript, args: [...memberAccess(clusterOn(cluster, node), node), ...more] }
+  const script = { text: readAccessScript, args: memberAccess(clusterOn(cluster, node), node) }
   const chunks: Buffer[] = []
   // This output passes beside sudo, which may record all other output.
   const stdoutTo = (chunk: Uint8Array): void => void chunks.push(Buffer.from(chunk))

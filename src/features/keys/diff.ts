@@ -1,0 +1,106 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { task } from '../../engine/task.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { toExitCode } from '../../session/print-error.ts'
+import { withSession } from '../../session/session.ts'
+import { changeKinds, differences, type ChangeKind } from './compare.ts'
+import { keyText, valueText } from './key-text.ts'
+import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes.ts'
+import { withMember } from './member.ts'
+import { findPast } from './past/find.ts'
+import { neededMoment, sourceText, type MomentOptions, type Past, type SourceJson } from './past/model.ts'
+import { keysText, limitOf, selectionOf } from './selection.ts'
+import { readPresent, withSpools, type Present } from './spools.ts'
+
+export interface DiffOptions extends CommonOptions, MomentOptions {
+  exact?: true
+  values?: true
+  limit?: string
+}
+
+/** The output of `keys diff --json`. */
+export interface KeysDiffJson {
+  v: 1
+  type: 'keys-diff'
+  source: SourceJson
+  /** The present revision. */
+  revision: number
+  /** `leased` counts those of the three kinds that had or have a lease. */
+  counts: { deleted: number; changed: number; created: number; unchanged: number; leased: number }
+  keys: DifferenceJson[]
+}
+
+export interface DifferenceJson {
+  /** Bytes that are not printable are written as `\xHH`. */
+  key: string
+  change: ChangeKind
+  hasLease: boolean
+  kubernetes: KubernetesObject | null
+  /** Only with `--values`, in base64. Null if the key did not or does not exist. */
+  values?: { past: string | null; present: string | null }
+}
+
+export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> {
+  return toExitCode(options, () => {
+    const [selection, wanted] = [selectionOf(text, options), neededMoment(options)]
+    const shown = { limit: limitOf(options.limit, options.json === true ? Infinity : 50), values: options.values }
+    return withSession({ command: 'keys diff', stdout: 'answer' }, options, (session) =>
+      withSpools(session.state.snapshotFolder(), (newSpool) =>
+        withMember(session, async (member) => {
+          const past = await findPast({ ...selection, session, options, member, newSpool }, wanted)
+          const diff = await task(session.emit, { id: 'compare', what: 'compare with the present keys' }, async () =>
+            diffOf(past, await readPresent(member.kv, selection.range, newSpool), shown),
+          )
+          session.answer(`${options.json === true ? JSON.stringify(diff) : diffText(diff)}\n`)
+          return diff.keys.length === 0 ? exitCode.done : exitCode.differs
+        }),
+      ),
+    )
+  })
+}
+
+export async function diffOf(
+  { source, spool: before }: Past,
+  { revision, spool: after }: Present,
+  { limit, values }: { limit: number; values: true | undefined },
+): Promise<KeysDiffJson> {
+  const counts = { deleted: 0, changed: 0, created: 0, unchanged: 0, leased: 0 }
+  const keys: DifferenceJson[] = []
+  for await (const { kind, key, past, present, hasLease } of differences(before, after)) {
+    if (hasLease) counts.leased++
+    if (++counts[kind] > limit) continue
+    const [old, now] = [past && before.value(past), present && after.value(present)]
+    keys.push({
+      key: keyText(key),
+      change: kind,
+      hasLease,
+      kubernetes: kubernetesObject(key, old ?? now) ?? null,
+      ...(values && { values: { past: old?.toString('base64') ?? null, present: now?.toString('base64') ?? null } }),
+    })
+  }
+  counts.unchanged = before.index.keys.size - counts.deleted - counts.changed
+  return { v: 1, type: 'keys-diff', source, revision, counts, keys }
+}
+
+export function diffText({ source, revision, counts, keys }: KeysDiffJson): string {
+  const listed = changeKinds.flatMap((kind) => {
+    const own = keys.filter(({ change }) => change === kind)
+    const rest = counts[kind] - own.length
+    return [...own.flatMap(linesOf), ...(rest === 0 ? [] : [`${kind}  … and ${keysText(rest)} more (--limit)`])]
+  })
+  const sums = [...changeKinds, 'unchanged' as const].map((kind) => `${keysText(counts[kind])} ${kind}`)
+  const leased = counts.leased === 0 ? '' : `; keys restore leaves out ${keysText(counts.leased)} with a lease`
+  const heading = `then: ${sourceText(source)}\nnow:  revision ${revision}`
+  return [heading, listed.join('\n'), sums.join(', ') + leased].filter((part) => part !== '').join('\n\n')
+}
+
+function linesOf({ key, change, hasLease, kubernetes, values }: DifferenceJson): string[] {
+  const valueLines = (sign: string, value: string | null = null): string[] =>
+    value === null
+      ? []
+      : valueText(Buffer.from(value, 'base64'))
+          .split('\n')
+          .map((line) => `  ${sign} ${line}`)
+  const heading = `${change}  ${labelOf(key, kubernetes)}${hasLease ? ' [lease]' : ''}`
+  return [heading, ...valueLines('-', values?.past), ...valueLines('+', values?.present)]
+}

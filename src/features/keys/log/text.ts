@@ -1,0 +1,83 @@
+import { timeText } from '../../../etcd/moment.ts'
+import type { Colors } from '../../../ui/colors.ts'
+import { table, type Cell } from '../../../ui/table.ts'
+import { countText } from '../../../ui/units.ts'
+import type { ChangeKind } from '../compare.ts'
+import { labelOf, type KubernetesObject } from '../kubernetes.ts'
+import { keysText } from '../selection.ts'
+import type { Span } from './read.ts'
+
+/** The output of `keys log --json`. `from` and `to` are the revisions that were searched. */
+export interface KeysLogJson extends Span {
+  v: 1
+  type: 'keys-log'
+  /** The revisions among them that etcd has compacted, and that no journal has. */
+  missing: Span[]
+  /** The oldest first. */
+  changes: ChangeJson[]
+  /** The number of changes beyond `--limit`. */
+  notListed: number
+}
+
+export interface ChangeJson extends Span {
+  change: ChangeKind
+  /** The value of `--revision` for the state before this change. */
+  revisionBefore: number
+  count: number
+  isLarge: boolean
+  /** The key, or the beginning that all keys have. Bytes that are not printable are written as `\xHH`. */
+  key: string
+  kubernetes: KubernetesObject | null
+  /** The change lies between these times, as far as backups and the journal show. RFC 3339. */
+  after: string | null
+  before: string | null
+}
+
+/** `named`: the arguments that select the same keys and inventory. */
+export function logText(log: KeysLogJson, named: string, colors: Colors): string {
+  const { from, to, missing, changes, notListed } = log
+  const large = changes.filter(({ isLarge }) => isLarge)
+  const worst = large
+    .filter(({ change }) => change === 'deleted')
+    .toSorted((a, b) => a.count - b.count)
+    .at(-1)
+  const hint = worst ?? changes.at(-1)
+  const subject = worst === undefined ? 'the last change' : `the deletion of ${keysText(worst.count)}`
+  const lines = [
+    changes.length === 0 ? 'these keys have no changes' : `${tableOf(changes, colors)}\n`,
+    from <= to && `searched the revisions ${from} to ${to}`,
+    ...missing.map(
+      (span) => `etcd has compacted the revisions ${span.from} to ${span.to}, so their changes are unknown`,
+    ),
+    from > 2 && missing[0]?.from !== from && 'for earlier changes, add --since with a time or a revision',
+    notListed > 0 && `${countText(notListed, 'more change')} not listed (--limit)`,
+    hint !== undefined && `to compare with the state before ${subject}:`,
+    hint !== undefined && `  etcd-deploy keys diff${named} --revision ${hint.revisionBefore}`,
+  ]
+  return lines.filter((line) => line !== false).join('\n')
+}
+
+function tableOf(changes: readonly ChangeJson[], colors: Colors): string {
+  const hasTimes = changes.some(({ after, before }) => (after ?? before) !== null)
+  const rows = changes.map((each): Cell[] => {
+    const { change, from, to, revisionBefore, count, isLarge, key, kubernetes } = each
+    const text = `${change} ${keysText(count)}`
+    return [
+      from === to ? String(from) : `${from}–${to}`,
+      ...(hasTimes ? [timesText(each)] : []),
+      isLarge ? { text: `${text} !`, style: change === 'deleted' ? colors.red : colors.bold } : text,
+      String(revisionBefore),
+      count === 1 ? labelOf(key, kubernetes) : `${key}…`,
+    ]
+  })
+  const columns = ['REVISION', ...(hasTimes ? ['TIME'] : []), 'CHANGE', 'BEFORE', 'KEYS'].map((title) => ({ title }))
+  return table(columns, rows, { colors })
+}
+
+function timesText({ after, before }: ChangeJson): string {
+  const [first, last] = [after, before].map((time) => (time === null ? undefined : timeText(Date.parse(time))))
+  if (first === undefined) return last === undefined ? 'unknown' : `before ${last}`
+  if (last === undefined) return `after ${first}`
+  const [[day, time, zone], [lastDay, lastTime, lastZone]] = [first.split(' '), last.split(' ')]
+  return day === lastDay && zone === lastZone ? `${day} ${time}–${lastTime} ${zone}` : `${first} to ${last}`
+}

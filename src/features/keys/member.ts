@@ -1,0 +1,64 @@
+import { DeployError } from '../../base/errors.ts'
+import type { KvClient } from '../../etcd/kv/client.ts'
+import { failedWith } from '../../etcd/kv/errors.ts'
+import type { NodeName } from '../../inventory/model.ts'
+import { isHealthy, turnOf } from '../../observe/members.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
+import { observeMembers } from '../../session/found/observe-members.ts'
+import { openKv } from '../../session/kv/open.ts'
+import type { Session } from '../../session/session.ts'
+
+/** A connection to a healthy member. */
+export interface Member {
+  name: NodeName
+  kv: KvClient
+  clusterId: string
+  /** The newest revision at the time of the connection. */
+  revision: number
+  observed: ObservedState
+}
+
+/** Connects to a healthy member, also of a cluster that is not converted. It spares the leader if it can. */
+export async function withMember<T>(session: Session, work: (member: Member) => Promise<T>): Promise<T> {
+  const member = await connect(session)
+  try {
+    return await work(member)
+  } finally {
+    member.kv.close()
+  }
+}
+
+async function connect(session: Session): Promise<Member> {
+  const { cluster, observed } = await observeMembers(session)
+  const healthy = reachedHosts(observed).filter(([, on]) => isHealthy(on))
+  if (healthy.length === 0) refuseWithoutLogin(cluster, observed)
+  let failure: unknown = noMember(observed)
+  for (const [name] of healthy.toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))) {
+    let kv: KvClient | undefined
+    try {
+      kv = await openKv({ ...session, cluster }, name)
+      const { clusterId, revision } = await kv.head()
+      return { name, kv, clusterId, revision, observed }
+    } catch (error) {
+      kv?.close()
+      if (failedWith(error, 'login-needed', 'login-rejected')) refuseWithoutLogin(cluster, observed)
+      if (session.signal.aborted || !(error instanceof DeployError)) throw error
+      failure = error
+    }
+  }
+  throw failure
+}
+
+function noMember({ hosts }: ObservedState): DeployError {
+  const causes = [...hosts].map(([name, on]) => {
+    const cause = on.kind === 'reached' ? on.etcd?.trouble.trim().split('\n').at(-1) || 'not running' : on.error.message
+    return `${name}: ${cause}`
+  })
+  return new DeployError({
+    message: 'no member is healthy, so the keys cannot be read',
+    tried: 'read a key through each member',
+    answered: causes.join('\n'),
+    next: ['see the cause: etcd-deploy status', 'a backup needs no member: etcd-deploy keys get KEY --from BACKUP'],
+  })
+}

@@ -1,0 +1,123 @@
+import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { traitsOf } from '../../../engine/operation-traits.ts'
+import { refuse } from '../../../engine/refuse.ts'
+import { checkUnfinished, unfinishedOperation } from '../../../preflight/unfinished.ts'
+import { notConfirmed } from '../../../session/confirm.ts'
+import { namedInventory } from '../../../session/options.ts'
+import { toExitCode } from '../../../session/print-error.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { withMember, type Member } from '../member.ts'
+import { keysText } from '../selection.ts'
+import { withSpools, type NewSpool } from '../spools.ts'
+import { answerRestored, applyPlan } from './apply.ts'
+import { cautions, checkRoom, limitsOf } from './checks.ts'
+import { begunText, newPlan, resumedPlan, type Plan } from './plan.ts'
+import { leftOutLines } from './preview.ts'
+import { requestOf, undoCommand, type Request, type RestoreOptions } from './request.ts'
+import { UndoFile } from './undo-file.ts'
+
+export function keysRestore(text: string, options: RestoreOptions): Promise<ExitCode> {
+  const about = { command: 'keys restore' }
+  return toExitCode(options, async () => {
+    if (options.abort === true) {
+      if (text !== '') throw usageError('--abort takes no prefix')
+      return withSession(about, options, (session) => withLocks(session, (locked) => giveUp(locked, options)))
+    }
+    const request = await requestOf(text, options)
+    return withSession(about, options, (session) =>
+      withSpools(session.state.snapshotFolder(), (newSpool) =>
+        withMember(session, (member) => restore({ session, member, options, newSpool }, request)),
+      ),
+    )
+  })
+}
+
+interface Run {
+  session: Session
+  member: Member
+  options: RestoreOptions
+  newSpool: NewSpool
+}
+
+async function restore(run: Run, request: Request): Promise<ExitCode> {
+  const { session, member, options } = run
+  const { target } = request
+  const interrupted = await interruptedRun(run, request)
+  const plan = await (interrupted ? resumedPlan(interrupted) : newPlan({ ...run, ...request }, request, options))
+  let isKept = plan.isResumed
+  try {
+    const hasWrites = await confirmed(run, plan)
+    return await withLocks(session, async (locked) => {
+      // A restore that is undone must not be resumed.
+      if (target.kind === 'undo') await target.file.finish()
+      if (!hasWrites) {
+        answerRestored(session, options, { written: 0, conflicts: [], leftOut: plan.leftOut, undoFile: null })
+        return exitCode.done
+      }
+      if (!isKept) await plan.file.begin()
+      isKept = true
+      return applyPlan(locked, member, plan, options)
+    })
+  } finally {
+    if (!isKept) await plan.file.discard()
+  }
+}
+
+/** Finds the run that this command resumes, and warns of the others. */
+async function interruptedRun({ session, member, options }: Run, request: Request): Promise<UndoFile | undefined> {
+  const files = await UndoFile.unfinished(session.state.snapshotFolder(), session.cluster.name)
+  const undone = request.target.kind === 'undo' ? request.target.file.path : undefined
+  const ours = files.filter(({ header, path }) => header.clusterId === member.clusterId && path !== undone)
+  const own = ours.findLast(({ header }) => header.command === request.command)
+  const named = namedInventory(options)
+  for (const file of ours.filter((each) => each !== own))
+    session.emit({
+      type: 'warning',
+      message: `the restore of ${begunText(file)} is unfinished`,
+      next: [`resume it: ${file.header.command}${named}`, `or give it up: etcd-deploy keys restore --abort${named}`],
+    })
+  return own
+}
+
+/** Shows the plan, checks it and asks. Returns false if there is nothing to do. */
+async function confirmed({ session, member, options }: Run, plan: Plan): Promise<boolean> {
+  const { file, preview, leftOut, isResumed, historyRevision } = plan
+  const { emit, cluster } = session
+  const { origin } = file.header
+  const lines = [...preview.lines(), ...leftOutLines(leftOut)]
+  if (preview.count === 0) {
+    if (!isResumed) emit({ type: 'note', message: `no key is to be restored to ${origin}`, lines })
+    return isResumed
+  }
+  if (isResumed) lines.push(`  to give it up instead: etcd-deploy keys restore --abort${namedInventory(options)}`)
+  const heading = isResumed ? `resume the restore of ${begunText(file)}, to ${origin}` : `restore to ${origin}`
+  const warnings = cautions(preview, limitsOf(member.observed)).map((line) => `  ! ${line}`)
+  emit({ type: 'note', message: `${heading}:`, lines: [...lines, ...warnings] })
+  const operation = unfinishedOperation(member.observed, await session.state.record.read())
+  // Other operations keep the data, and a deleted key cannot wait for a rotation that rests for months.
+  const replacing = operation && traitsOf(operation).formsNewCluster === true ? operation : undefined
+  refuse(session, [
+    ...checkUnfinished(replacing, undefined, member.observed),
+    ...checkRoom(member.observed, preview.growthBytes, historyRevision),
+  ])
+  if (!(await session.ask.confirm(`Write ${keysText(preview.count)} in ${cluster.name}?`, '--yes')))
+    throw notConfirmed()
+  return true
+}
+
+async function giveUp(session: Session, options: RestoreOptions): Promise<ExitCode> {
+  const files = await UndoFile.unfinished(session.state.snapshotFolder(), session.cluster.name)
+  if (files.length === 0) session.emit({ type: 'note', message: 'no restore of keys is unfinished' })
+  for (const file of files) {
+    await file.finish()
+    const message = `the restore of ${begunText(file)} is given up; to undo what it has written:`
+    session.emit({
+      type: 'note',
+      message,
+      lines: [`  ${undoCommand(file)}${namedInventory(options)}`],
+      stateChanged: true,
+    })
+  }
+  return exitCode.done
+}

@@ -1,0 +1,65 @@
+import { refusedError } from '../../../base/errors.ts'
+import { task } from '../../../engine/task.ts'
+import { timeText } from '../../../etcd/moment.ts'
+import { keyText } from '../key-text.ts'
+import { findPast, type Search } from '../past/find.ts'
+import { sourceText } from '../past/model.ts'
+import { readPresent } from '../spools.ts'
+import { Preview } from './preview.ts'
+import type { Request, RestoreOptions } from './request.ts'
+import { nothingLeftOut, restoreSteps, undoSteps, type LeftOut } from './steps.ts'
+import { UndoFile } from './undo-file.ts'
+
+export interface Plan {
+  file: UndoFile
+  /** Covers only the steps that are left. */
+  preview: Preview
+  leftOut: LeftOut
+  isResumed: boolean
+  /** The revision that is restored, if it came from etcd's history. */
+  historyRevision?: number | undefined
+}
+
+/** Compares the target with the present, and writes all values into a file. From then on, the restore needs no other source. */
+export async function newPlan(search: Search, { command, target }: Request, options: RestoreOptions): Promise<Plan> {
+  const { session, member, prefix, range, newSpool } = search
+  const aim = target.kind === 'undo' ? ofThisCluster(target.file, member.clusterId) : await findPast(search, target)
+  const [preview, leftOut] = [new Preview(), nothingLeftOut()]
+  const header = {
+    cluster: session.cluster.name,
+    clusterId: member.clusterId,
+    time: new Date().toISOString(),
+    command,
+    origin: aim instanceof UndoFile ? `the state before the restore of ${begunText(aim)}` : sourceText(aim.source),
+    prefix: keyText(prefix),
+    exact: range.end === undefined,
+  }
+  const file = await task(session.emit, { id: 'compare', what: 'compare with the present keys' }, async () => {
+    const { spool: now } = await readPresent(member.kv, range, newSpool)
+    const steps =
+      aim instanceof UndoFile ? undoSteps(aim, now, leftOut) : restoreSteps({ old: aim.spool, now }, options, leftOut)
+    return UndoFile.write(session.state.snapshotFolder(), header, preview.counting(steps))
+  })
+  const historyRevision = 'source' in aim && aim.source.kind === 'history' ? aim.source.revision : undefined
+  return { file, preview, leftOut, isResumed: false, historyRevision }
+}
+
+export async function resumedPlan(file: UndoFile): Promise<Plan> {
+  const [{ outcomes }, preview] = [await file.progress(), new Preview()]
+  for await (const step of file.steps()) if (!outcomes.has(step.index)) preview.add(step)
+  return { file, preview, leftOut: nothingLeftOut(), isResumed: true }
+}
+
+export function begunText({ header }: UndoFile): string {
+  return timeText(Date.parse(header.time))
+}
+
+/** The revisions in the file would mean other writes in another cluster. */
+function ofThisCluster(file: UndoFile, clusterId: string): UndoFile {
+  if (file.header.clusterId === clusterId) return file
+  throw refusedError({
+    message: `${file.path} belongs to another cluster, or this one was restored since then`,
+    answered: `the file has the cluster ID ${file.header.clusterId}, and the cluster has ${clusterId}`,
+    next: `use the inventory of the cluster ${file.header.cluster}, or choose a moment: etcd-deploy keys log`,
+  })
+}

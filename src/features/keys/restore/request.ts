@@ -1,0 +1,55 @@
+import { resolve } from 'node:path'
+
+import { usageError } from '../../../base/errors.ts'
+import { quoteIfNeeded } from '../../../base/quote.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import { neededMoment, type MomentOptions, type Wanted } from '../past/model.ts'
+import { isFile } from '../past/snapshot.ts'
+import { selectionArguments, selectionOf, type Selection } from '../selection.ts'
+import { UndoFile } from './undo-file.ts'
+
+export interface RestoreOptions extends CommonOptions, MomentOptions {
+  exact?: true
+  all?: true
+  overwrite?: true
+  prune?: true
+  undo?: string
+  abort?: true
+}
+
+export interface Request extends Selection {
+  /** The command in a fixed form, by which a later run recognises an interrupted one. */
+  command: string
+  target: Wanted | { kind: 'undo'; file: UndoFile }
+}
+
+export async function requestOf(text: string, options: RestoreOptions): Promise<Request> {
+  if (options.undo !== undefined) {
+    if (text !== '') throw usageError('--undo takes no prefix: its file names the keys')
+    const file = await UndoFile.read(options.undo)
+    return {
+      ...selectionOf(file.header.prefix, file.header),
+      command: undoCommand(file),
+      target: { kind: 'undo', file },
+    }
+  }
+  // An empty variable in a script must not select the whole cluster.
+  if ((text === '') !== (options.all === true))
+    throw usageError('name a prefix, or give --all for all keys of the cluster')
+  const [selection, target] = [selectionOf(text, options), neededMoment(options)]
+  const from = target.kind === 'from' && isFile(target) ? resolve(target.from) : options.from
+  const values = Object.entries({ at: options.at, revision: options.revision, from })
+  const words = [
+    ...values.flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag} ${quoteIfNeeded(value)}`])),
+    ...(['all', 'overwrite', 'prune'] as const).flatMap((flag) => (options[flag] === true ? [`--${flag}`] : [])),
+  ]
+  return {
+    ...selection,
+    command: `etcd-deploy keys restore${selectionArguments(selection)} ${words.join(' ')}`,
+    target,
+  }
+}
+
+export function undoCommand({ path }: UndoFile): string {
+  return `etcd-deploy keys restore --undo ${quoteIfNeeded(path)}`
+}

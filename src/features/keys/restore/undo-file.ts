@@ -1,0 +1,186 @@
+import { createReadStream, existsSync, readdirSync } from 'node:fs'
+import { open, rename, rm, stat, writeFile, type FileHandle } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { z } from 'zod'
+
+import { usageError, type DeployError } from '../../../base/errors.ts'
+import { claimPart } from '../../../session/transfer/part-files.ts'
+import type { Step } from './steps.ts'
+
+const headerSchema = z.object({
+  format: z.literal('etcd-deploy keys restore 1'),
+  cluster: z.string(),
+  clusterId: z.string(),
+  time: z.iso.datetime(),
+  /** The command that has written the file, and that resumes it. */
+  command: z.string(),
+  /** Describes where the values came from. */
+  origin: z.string(),
+  /** The selected keys, as on the command line. */
+  prefix: z.string(),
+  exact: z.boolean(),
+})
+
+export type Header = Omit<z.infer<typeof headerSchema>, 'format'>
+export type NumberedStep = Step & { index: number }
+
+export interface Progress {
+  /** The steps from this one on were never sent. */
+  sent: number
+  /** The revision at which each step was written, or 0 if another client was faster. */
+  outcomes: Map<number, number>
+}
+
+/** One line of the progress. The steps in `indexes` have the outcome `revision`. */
+export type Entry = { sent: number } | { revision: number; indexes: number[] }
+
+/**
+ * The plan of a restore, which resumes it even after a compaction, and undoes it. Each line is JSON: the header, the steps as
+ * `[key, guard, before, after]` in base64, the number of steps, and then the progress. A second file marks it as unfinished.
+ */
+export class UndoFile {
+  path: string
+  readonly header: Header
+
+  private constructor(path: string, header: Header) {
+    this.path = path
+    this.header = header
+  }
+
+  /** Writes a hidden file, which `begin` or `discard` must follow. */
+  static async write(folder: string, header: Header, steps: AsyncIterable<Step>): Promise<UndoFile> {
+    const { path } = await claimPart(folder, 'keys.undo', false)
+    try {
+      await writeFile(path, textOf(header, steps), { mode: 0o600, flag: 'wx', flush: true })
+    } catch (error) {
+      await rm(path, { force: true })
+      throw error
+    }
+    return new UndoFile(path, header)
+  }
+
+  static async read(file: string): Promise<UndoFile> {
+    const path = resolve(file)
+    if ((await stat(path).catch(() => undefined))?.isFile() !== true)
+      throw usageError(`there is no file ${path}`, where)
+    const start = Buffer.concat(await createReadStream(path, { end: 2 ** 18 }).toArray())
+    const { data } = headerSchema.safeParse(parsed(start.toString().split('\n', 1)[0] ?? ''))
+    if (data !== undefined) return new UndoFile(path, data)
+    const isUtf16 = start.subarray(0, 4).includes(0) && start.subarray(0, 4).includes('{')
+    throw invalid(path, isUtf16 ? 'it was converted to UTF-16' : 'its first line is not from keys restore')
+  }
+
+  /** The oldest first. */
+  static async unfinished(folder: string, cluster: string): Promise<UndoFile[]> {
+    const names = readdirSync(folder).filter((name) => name.endsWith('.undo') && existsSync(marker(join(folder, name))))
+    const files = await Promise.all(names.toSorted().map((name) => UndoFile.read(join(folder, name))))
+    return files.filter(({ header }) => header.cluster === cluster)
+  }
+
+  /** Gives the file its name, and marks it as unfinished. */
+  async begin(): Promise<void> {
+    const { cluster, time } = this.header
+    const path = join(dirname(this.path), `${cluster}-keys-${time.replaceAll(/[:.]/g, '-')}.undo`)
+    await rename(this.path, path)
+    this.path = path
+    await writeFile(marker(path), '', { mode: 0o600, flush: true })
+  }
+
+  discard(): Promise<void> {
+    return rm(this.path, { force: true })
+  }
+
+  finish(): Promise<void> {
+    return rm(marker(this.path), { force: true })
+  }
+
+  async *steps(): AsyncGenerator<NumberedStep> {
+    let index = -1
+    for await (const line of this.#lines()) {
+      if (index++ === -1) continue
+      if (line === `{"steps":${index - 1}}`) return
+      const { data } = stepSchema.safeParse(parsed(line))
+      if (data === undefined) break
+      const [key, guard, before, after] = data
+      yield { index: index - 1, key: Buffer.from(key, 'base64'), guard, before: bytesOf(before), after: bytesOf(after) }
+    }
+    throw invalid(this.path, `it is damaged or incomplete at line ${index + 1}`)
+  }
+
+  async progress(): Promise<Progress> {
+    const progress: Progress = { sent: 0, outcomes: new Map() }
+    for await (const line of this.#lines()) {
+      // A line that a crash has cut off is skipped.
+      const entry = line.startsWith('{') ? entrySchema.safeParse(parsed(line)).data : undefined
+      if (entry === undefined) continue
+      if ('sent' in entry) progress.sent = Math.max(progress.sent, entry.sent)
+      else for (const index of entry.indexes) progress.outcomes.set(index, entry.revision)
+    }
+    return progress
+  }
+
+  /** An entry `sent` is on the disk before `record` resolves, so no write can be forgotten. */
+  async recording<T>(work: (record: (entry: Entry) => Promise<void>) => Promise<T>): Promise<T> {
+    const handle: FileHandle = await open(this.path, 'a')
+    try {
+      await handle.appendFile('\n')
+      return await work(async (entry) => {
+        await handle.appendFile(`${JSON.stringify(entry)}\n`)
+        if ('sent' in entry) await handle.datasync()
+      })
+    } finally {
+      await handle.close()
+    }
+  }
+
+  /** Unlike readline, this reads only as fast as the caller takes the lines. */
+  async *#lines(): AsyncGenerator<string> {
+    let rest = ''
+    for await (const text of createReadStream(this.path, { encoding: 'utf8', highWaterMark: 2 ** 18 })) {
+      const lines = (rest + String(text)).split(/\r?\n/)
+      rest = lines.pop() ?? ''
+      if (rest.length > longestLine) throw invalid(this.path, 'one of its lines is too long')
+      yield* lines
+    }
+    yield rest
+  }
+}
+
+const stepSchema = z.tuple([z.string().min(1), z.int().min(0), z.string().nullable(), z.string().nullable()])
+const entrySchema = z.union([z.object({ sent: z.int() }), z.object({ revision: z.int(), indexes: z.array(z.int()) })])
+/** Two values in base64, each three times as large as the largest request that etcd recommends. */
+const longestLine = 80 * 2 ** 20
+const where = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'
+
+async function* textOf(header: Header, steps: AsyncIterable<Step>): AsyncGenerator<string> {
+  let text = `${JSON.stringify({ format: headerSchema.shape.format.value, ...header })}\n`
+  let count = 0
+  for await (const { key, guard, before, after } of steps) {
+    text += `${JSON.stringify([key.toString('base64'), guard, before?.toString('base64'), after?.toString('base64')])}\n`
+    count++
+    if (text.length < 2 ** 18) continue
+    yield text
+    text = ''
+  }
+  yield `${text}{"steps":${count}}\n`
+}
+
+function bytesOf(text: string | null): Buffer | undefined {
+  return text === null ? undefined : Buffer.from(text, 'base64')
+}
+
+function parsed(line: string): unknown {
+  try {
+    return JSON.parse(line.trim())
+  } catch {
+    return undefined
+  }
+}
+
+function marker(path: string): string {
+  return `${path}.unfinished`
+}
+
+function invalid(path: string, why: string): DeployError {
+  return usageError(`${path} is not a valid undo file: ${why}`, `use the file unchanged; ${where}`)
+}

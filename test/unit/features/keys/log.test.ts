@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest'
+import type { KeyEvent } from '../../../../src/etcd/kv/model.ts'
+import { changesIn, mostTelling, withBursts } from '../../../../src/features/keys/log/changes.ts'
+import { changeJson } from '../../../../src/features/keys/log/command.ts'
+import { logText } from '../../../../src/features/keys/log/text.ts'
+import { colorsOf } from '../../../../src/ui/colors.ts'
+
+function event(modRevision: number, type: KeyEvent['type'], key: string, version = 2): KeyEvent {
+  return { type, key: Buffer.from(key), value: Buffer.of(), modRevision, createRevision: 1, version, lease: 0n }
+}
+const many = (count: number, make: (index: number) => KeyEvent | KeyEvent[]): KeyEvent[] =>
+  Array.from({ length: count }, (_, index) => make(index)).flat()
+const rows = (events: KeyEvent[], limit = 2): string[] =>
+  mostTelling(withBursts(changesIn(events), 0), limit).map(
+    ({ kind, from, to, count, common }) => `${from}-${to} ${kind} ${count} ${common}`,
+  )
+
+test('deletions between the writes of other clients are one change, without an earlier single one', () => {
+  const burst = many(50, (index) => [
+    event(100 + 2 * index, 'delete', `/registry/pods/shop/${index}`),
+    event(101 + 2 * index, 'put', '/registry/leases/a'),
+  ])
+  expect(rows([event(40, 'delete', '/registry/pods/old/1'), ...burst])).toEqual([
+    '100-198 deleted 50 /registry/pods/shop/',
+    '197-197 changed 1 /registry/leases/a',
+    '199-199 changed 1 /registry/leases/a',
+  ])
+})
+
+test('the deletion of a range stays apart from other deletions', () => {
+  const range = (revision: number): KeyEvent[] => many(30, (index) => event(revision, 'delete', `/app/x/${index}`))
+  expect(rows([event(4, 'delete', '/app/x/a'), ...range(5), ...range(20)], 5)).toEqual([
+    '4-4 deleted 1 /app/x/a',
+    '5-5 deleted 30 /app/x/',
+    '20-20 deleted 30 /app/x/',
+  ])
+})
+
+test('a large deletion is listed before larger changes of other kinds', () => {
+  const events = [
+    ...many(10, (index) => event(2, 'delete', `a${index}`)),
+    ...many(99, (index) => event(3, 'put', `b${index}`, 1)),
+  ]
+  expect(rows(events, 1)).toEqual(['2-2 deleted 10 a'])
+})
+
+test('the text has the times of the marks around a change, and the command for the largest deletion', async () => {
+  const events = [...many(1204, (index) => event(7, 'delete', `/apisix/\x1b${index}`)), event(9, 'put', '/apisix/a')]
+  const marks = [5, 6, 8].map((revision) => ({ revision, timeMs: new Date(2026, 2, 1, 14, revision).getTime() }))
+  const changes = changesIn(events).map((change) => changeJson(change, marks))
+  const log = { v: 1, type: 'keys-log', from: 2, to: 9, missing: [{ from: 2, to: 3 }], changes, notListed: 0 } as const
+  const text = logText({ ...log, missing: [...log.missing] }, ' /apisix/', await colorsOf('stdout'))
+  expect(text).toMatch(/7 +2026-03-01 14:06:00–14:08:00 \S+ +.*deleted 1,204 keys !.* +6 +\/apisix\/\\x1b…/)
+  expect(text).toMatch(/9 +after 2026-03-01 14:08:00/)
+  expect(text).toContain('compacted the revisions 2 to 3')
+  expect(text).toMatch(/etcd-deploy keys diff \/apisix\/ --revision 6$/)
+})

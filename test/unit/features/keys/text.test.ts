@@ -1,0 +1,57 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { encode } from '../../../../src/etcd/kv/protobuf.ts'
+import { keyFromText, keyText, valueText } from '../../../../src/features/keys/key-text.ts'
+import { isBeingDeleted, kubernetesObject } from '../../../../src/features/keys/kubernetes.ts'
+import { selectionArguments, selectionOf } from '../../../../src/features/keys/selection.ts'
+
+const tricky = fc.constantFrom('\\', 'x', '41', ' ', '\n', '\x1b', '\u009b', '\u202e', 'ä', '\ufeff', '\u00a0')
+const bytes = fc
+  .oneof(
+    fc.uint8Array(),
+    fc.array(tricky).map((parts) => parts.join('')),
+  )
+  .map((each) => Buffer.from(each))
+
+test('the text of any key or value has no control characters, and names the same bytes', () => {
+  fc.assert(
+    fc.property(bytes, (key) => {
+      expect(keyText(key)).not.toMatch(/\p{C}|^ | $/u)
+      expect(valueText(key).replaceAll(/[\n\t]/g, '')).not.toMatch(/\p{C}/u)
+      expect([keyFromText(keyText(key)), keyFromText(valueText(key))]).toEqual([key, key])
+    }),
+    { numRuns: 500 },
+  )
+})
+
+test('readable keys stay as they are', () => {
+  expect(keyText(Buffer.from(String.raw`/städte/a b\c`))).toBe(String.raw`/städte/a b\c`)
+})
+
+test('a suggested command quotes the prefix', () => {
+  expect(selectionArguments(selectionOf('-a $b', { exact: true }))).toBe(String.raw` '\x2da $b' --exact`)
+})
+
+const text = (value: string): Buffer => Buffer.from(value)
+// oxfmt-ignore
+const builtIn = (deletion?: [[number, number]]): Buffer =>
+  Buffer.concat([text('k8s\0'), encode([[1, [[1, text('v1')], [2, text('ConfigMap')]]], [2, [[1, [[1, text('a')], [3, text('shop')], [9, deletion]]]]]])])
+
+test.each([
+  ['/other/prefix/a', builtIn(), 'ConfigMap shop a'],
+  ['/registry/x.io/bars/a', text('{"apiVersion":"x.io/v1","kind":"Bar","metadata":{"name":"a"}}'), 'Bar null a'],
+  ['/registry/secrets/shop/a', text('k8s:enc:aescbc:v1:key:…'), 'secrets shop a'],
+  ['/registry/services/specs/shop/a', undefined, 'services shop a'],
+  ['/registry/minions/a.b', text('k8s\0\xff'), 'nodes null a.b'],
+  ['/apisix/routes/7', text('{"kind":"route"}'), undefined],
+])('%s names its object', (key, value, expected) => {
+  const found = kubernetesObject(text(key), value)
+  expect(found && `${found.kind} ${found.namespace} ${found.name}`).toBe(expected)
+})
+
+test('an object whose deletion has begun is recognised', () => {
+  const custom = text(
+    '{"apiVersion":"v1","kind":"Bar","metadata":{"name":"a","deletionTimestamp":"2026-01-01T00:00:00Z"}}',
+  )
+  expect([builtIn(), builtIn([[1, 1_700_000_000]]), custom].map(isBeingDeleted)).toEqual([false, true, true])
+})
