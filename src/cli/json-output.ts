@@ -10,6 +10,8 @@ import type { KeysDiffJson } from '../features/keys/diff.ts'
 import type { KeyJson } from '../features/keys/get.ts'
 import type { KeysLogJson } from '../features/keys/log/text.ts'
 import type { KeysRestoredJson } from '../features/keys/restore/apply.ts'
+import type { MaintainJson } from '../features/maintain/command.ts'
+import type { ScheduleJson } from '../features/maintain/timer/install.ts'
 import type { MembersJson } from '../features/members/list.ts'
 import type { SavedSnapshotJson } from '../features/backups/snapshot/save.ts'
 import type { SnapshotStatusJson } from '../features/backups/snapshot/status.ts'
@@ -64,6 +66,8 @@ export interface JsonOutput {
   'exec-rolling': HostLine | EventLine
   /** A line of `space`; `space --reclaim` prints events. */
   space: SpaceJson | ErrorLine
+  /** A line of `maintain`; with `--install`, its only line has the type `schedule`. */
+  maintain: MaintainJson | ScheduleJson | EventLine
   /** A line of `history`. */
   history: HistoryJson | ErrorLine
   /** A line of `logs`. */

@@ -3,6 +3,7 @@ import { task } from '../engine/task.ts'
 import { DeployError } from '../base/errors.ts'
 import { areAllHealthy } from '../observe/all-healthy.ts'
 import type { Cluster } from '../inventory/model.ts'
+import type { Certificate } from '../pki/certificate.ts'
 import { crlTimes } from '../pki/crl-times.ts'
 import type { IssueTimes } from '../pki/leaf.ts'
 import { reissueReasons } from '../pki/reissue.ts'
@@ -15,7 +16,7 @@ import { adminName, leafRequests, unsettledAddresses, type NamedRequest } from '
 import { listedRevocations } from './listed-revocations.ts'
 import { needsPeerName, withPeerName } from './peer-port.ts'
 import type { PeerNameStage } from '../pki/state.ts'
-import { asksFor, type Renewal } from './renewal.ts'
+import { asksFor, isListExpiring, type Renewal } from './renewal.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from './revoked-clients.ts'
 import type { Formation, Remembered } from './formation.ts'
@@ -83,7 +84,23 @@ export class ClusterPki {
     const hosts = new Map(reachedHosts(observed))
     const mayName = new Set(unsettledAddresses(cluster, hosts))
     const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
-    return requestsOf(cluster, store, observed).filter((request) => {
+    const requests = requestsOf(cluster, store, observed)
+    const about = { before: this.#before ?? new Set<string>(), store, now }
+    if (renewal?.lastThird === true)
+      return requests.flatMap((request) => {
+        const leaf = store.leaf(request.name, request.kind)
+        if (isClientRevoked(store, request)) return []
+        // A member cannot do without its certificates, but a new client must wait for `up`.
+        if (leaf === undefined)
+          return store.canSign(request.kind) && (request.kind !== 'client' || request.name === adminName)
+            ? [request]
+            : []
+        if (!asksFor(renewal, leaf, about)) return []
+        const ca = store.ca(store.generation, request.kind)
+        const isEdited = leaf.adopted !== true && reissueReasons(leaf, { ...request, ca, mayName }).length > 0
+        return [isEdited ? asBefore(request, leaf.certificate) : request]
+      })
+    return requests.filter((request) => {
       const ca = store.ca(store.generation, request.kind)
       if (isClientRevoked(store, request)) return false
       const leaf = store.leaf(request.name, request.kind)
@@ -102,7 +119,7 @@ export class ClusterPki {
       if (leaf.certificate.notAfter <= now && ca.notAfter > now) return true
       // A nightly job renews what it can, and does not wait for a person.
       if (isSigned && store.signing.isByHand && renewal?.withinDays !== undefined) return false
-      return renewal !== undefined && asksFor(renewal, leaf, { before: this.#before ?? new Set(), now })
+      return renewal !== undefined && asksFor(renewal, leaf, about)
     })
   }
 
@@ -172,10 +189,8 @@ export class ClusterPki {
   listIsDue(store: PkiStore): boolean {
     const { renewal } = this.#options
     if (listedRevocations(this.#cluster, store).length > 0) return true
-    if (renewal === undefined || renewal.nodes !== undefined || this.#listBefore !== store.crlNextUpdate.getTime())
-      return false
-    const daysLeft = (store.crlNextUpdate.getTime() - Date.now()) / 86_400_000
-    return renewal.withinDays === undefined || daysLeft < renewal.withinDays
+    if (renewal === undefined || this.#listBefore !== store.crlNextUpdate.getTime()) return false
+    return isListExpiring(renewal, store, this.#cluster)
   }
 
   /** A new cluster with roles admits only members at its peer port from the start. A restore keeps the choice of its `pki/`. */
@@ -267,6 +282,12 @@ function requestsOf(cluster: Cluster, store: PkiStore, observed: ObservedState):
       allowedRequest(withPeerName(request, cluster, store.peerName), store.ca(store.generation, request.kind)),
     )
     .map((request) => (isSignedElsewhere(store, request) ? narrowedRequest(request, cluster) : request))
+}
+
+/** Asks for the subject, the names and the kind of key that a certificate has now. */
+function asBefore(request: NamedRequest, { name, dnsNames, ipAddresses, key }: Certificate): NamedRequest {
+  const { cn, ...subject } = name
+  return { ...request, cn, subject, dnsNames, ipAddresses, key: key as NamedRequest['key'] }
 }
 
 const makingCa = 'make the CA'

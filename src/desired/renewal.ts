@@ -1,6 +1,8 @@
-import { daysLeft } from '../pki/reissue.ts'
+import type { Cluster } from '../inventory/model.ts'
+import type { Certificate } from '../pki/certificate.ts'
+import { daysLeft, isInLastThird } from '../pki/reissue.ts'
 import type { LeafKind } from '../pki/leaf.ts'
-import type { StoredLeaf } from '../pki/store.ts'
+import type { PkiStore, StoredLeaf } from '../pki/store.ts'
 
 /** Selects certificates to renew although they are still valid. */
 export interface Renewal {
@@ -9,16 +11,42 @@ export interface Renewal {
   nodes?: ReadonlySet<string>
   /** Only certificates that expire within this number of days. */
   withinDays?: number
+  /** Only certificates with a third of their life left. The run applies nothing else of the inventory, not even their names. */
+  lastThird?: true
 }
 
 /** `before`: serial numbers that existed when the run began, so that none is replaced twice. `now`: time of the hosts. */
 export function asksFor(
   renewal: Renewal,
   leaf: StoredLeaf,
-  { before, now }: { before: ReadonlySet<string>; now: Date },
+  { before, store, now }: { before: ReadonlySet<string>; store: PkiStore; now: Date },
 ): boolean {
-  const { kinds, nodes, withinDays } = renewal
+  const { kinds, nodes } = renewal
   if (!kinds.has(leaf.kind) || !before.has(leaf.serial)) return false
   if (nodes !== undefined && (leaf.kind === 'client' || !nodes.has(leaf.name))) return false
-  return withinDays === undefined || daysLeft(leaf.certificate, now) < withinDays
+  return isExpiring(renewal, leaf, store, now)
+}
+
+/** Whether a certificate is old enough for this renewal. */
+export function isExpiring(
+  { withinDays = Infinity, lastThird }: Renewal,
+  { kind, certificate }: { kind: LeafKind; certificate: Certificate },
+  store: PkiStore,
+  now: Date,
+): boolean {
+  if (lastThird !== true) return daysLeft(certificate, now) < withinDays
+  // The successor of a certificate that ends with its CA would last no longer.
+  const gains = store.canSign(kind) && certificate.notAfter < store.ca(store.generation, kind).notAfter
+  return gains && isInLastThird(certificate, now)
+}
+
+/** The same for the revocation list, which only a renewal of all members renews. */
+export function isListExpiring(
+  { nodes, withinDays = Infinity, lastThird }: Renewal,
+  store: PkiStore,
+  { tls }: Cluster,
+): boolean {
+  if (nodes !== undefined) return false
+  const days = (store.crlNextUpdate.getTime() - Date.now()) / 86_400_000
+  return lastThird === true ? store.canIssue && days <= tls.leafDays / 3 : days < withinDays
 }

@@ -32,6 +32,8 @@ export interface Layout {
   stateDir: string
   formed: string
   operation: string
+  /** The last run of `maintain`. */
+  maintained: string
   /** How an adopted member ran before: `adopt --revert` restores it from this directory. */
   adoptedDir: string
   adopted: string
@@ -110,6 +112,7 @@ export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
     stateDir: state,
     formed: `${state}/formed.json`,
     operation: `${state}/operation.json`,
+    maintained: `${state}/maintain.json`,
     adoptedDir: `${state}/adopted`,
     adopted: `${state}/adopted/adopted.json`,
     adopting: `${state}/adopting`,

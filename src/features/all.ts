@@ -11,6 +11,7 @@ import { exec } from './exec/feature.ts'
 import { history } from './history/feature.ts'
 import { journal } from './journal/feature.ts'
 import { keys } from './keys/feature.ts'
+import { maintain } from './maintain/feature.ts'
 import { members } from './members/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { recovery } from './recovery/feature.ts'
@@ -35,6 +36,7 @@ export const allFeatures: readonly Feature[] = [
   space,
   check,
   monitoring,
+  maintain,
   history,
   exec,
   adoption,

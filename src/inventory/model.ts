@@ -23,6 +23,8 @@ export interface Cluster {
   /** Absolute path of the inventory. Operation records are stored beside it. */
   file: string
   warnings: string[]
+  /** Set only while `maintain` runs. */
+  isMaintained?: true
 }
 
 /** The users and roles that etcd must have, besides the user root and the role root. */

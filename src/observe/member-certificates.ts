@@ -1,6 +1,7 @@
 import { layoutOf } from '../etcd/layout.ts'
 import { readCertificates, type Certificate } from '../pki/certificate.ts'
 import { daysLeft, isDue } from '../pki/reissue.ts'
+import { followsLifetime } from './follows-lifetime.ts'
 import { reached, type ObservedState } from './state.ts'
 import type { ObservedHandshake, ObservedWire } from './network/tls-endpoints.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
@@ -15,7 +16,7 @@ export interface CertificateStatus {
   notAfter: string | null
   /** Full days until it expires. Negative if it has expired. */
   daysLeft: number | null
-  /** True if it expires within 30 days. */
+  /** True if it expires within 30 days; with `maintain` or a signer, also within a quarter of its lifetime. */
   due: boolean
 }
 
@@ -28,9 +29,11 @@ interface CertificateSources {
 
 /** Returns the certificates that a member presents, or those on its disk if the connection failed. */
 export function memberCertificates(reading: CertificateSources, name: string): CertificateStatus[] {
-  const { cluster, wire, now } = reading
+  const { cluster, wire } = reading
   if (cluster.tls.mode === 'off' || !cluster.nodes.some((node) => node.name === name)) return []
-  return memberUses.map((use) => certificateStatus(use, wire.get(name)?.[use], installedFor(reading, name, use), now))
+  return memberUses.map((use) =>
+    certificateStatus(use, wire.get(name)?.[use], installedFor(reading, name, use), reading),
+  )
 }
 
 export const memberUses = ['server', 'peer'] as const
@@ -44,9 +47,13 @@ export function installedFor(reading: CertificateSources, host: string, use: Use
   return certificatesOnDisk(reading, host, certificatePath(reading, use))
 }
 
-export function validity(certificate: Certificate, now: Date): { notAfter: string; daysLeft: number; due: boolean } {
-  const { notAfter } = certificate
-  return { notAfter: notAfter.toISOString(), daysLeft: daysLeft(certificate, now), due: isDue(certificate, now) }
+export function validity(
+  certificate: Certificate,
+  reading: CertificateSources,
+): { notAfter: string; daysLeft: number; due: boolean } {
+  const { now } = reading
+  const due = isDue(certificate, now, followsLifetime(reading))
+  return { notAfter: certificate.notAfter.toISOString(), daysLeft: daysLeft(certificate, now), due }
 }
 
 export function certificatesOnDisk({ observed }: CertificateSources, host: string, path: string): Certificate[] {
@@ -63,14 +70,14 @@ function certificateStatus(
   use: Use,
   served: ObservedHandshake | undefined,
   [file]: Certificate[],
-  now: Date,
+  reading: CertificateSources,
 ): CertificateStatus {
   if (served?.kind === 'served') {
     const { certificate } = served
-    return { use, seen: 'served', notServed: null, serial: certificate.serial, ...validity(certificate, now) }
+    return { use, seen: 'served', notServed: null, serial: certificate.serial, ...validity(certificate, reading) }
   }
   const notServed = served?.why ?? 'not checked'
   if (file === undefined)
     return { use, seen: 'not-seen', notServed, serial: null, notAfter: null, daysLeft: null, due: false }
-  return { use, seen: 'file', notServed, serial: file.serial, ...validity(file, now) }
+  return { use, seen: 'file', notServed, serial: file.serial, ...validity(file, reading) }
 }

@@ -35,8 +35,22 @@ export function daysLeft(certificate: Certificate, now: Date): number {
 /** A warning appears this many days before a certificate expires, which leaves time to renew it. */
 const dueDays = 30
 
-export function isDue(certificate: Certificate, now: Date): boolean {
-  return daysLeft(certificate, now) < dueDays
+/** `byLifetime`: a short-lived certificate gets its warning only in its last quarter, when `maintain` should have renewed it. */
+export function isDue(certificate: Certificate, now: Date, byLifetime = false): boolean {
+  return daysLeft(certificate, now) < dueDays && (!byLifetime || msLeft(certificate, now) < lifetimeMs(certificate) / 4)
+}
+
+/** `maintain` renews a certificate from then on. */
+export function isInLastThird(certificate: Certificate, now: Date): boolean {
+  return msLeft(certificate, now) <= lifetimeMs(certificate) / 3
+}
+
+export function lifetimeMs({ notBefore, notAfter }: Certificate): number {
+  return notAfter.getTime() - notBefore.getTime()
+}
+
+function msLeft({ notAfter }: Certificate, now: Date): number {
+  return notAfter.getTime() - now.getTime()
 }
 
 const words: Record<keyof DistinguishedName | keyof Subject, string> = {

@@ -7,6 +7,7 @@ import type { PkiStore, StoredLeaf } from '../pki/store.ts'
 import { hostsClockMs } from '../desired/issue-times.ts'
 import { adminName } from '../desired/certificate-requests.ts'
 import { memberLeafName } from '../desired/certificate-names.ts'
+import { followsLifetime } from '../observe/follows-lifetime.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isClientRevoked } from '../desired/revoked-clients.ts'
 
@@ -46,7 +47,7 @@ export function validityProblems(
     }),
     ...checkRevoked(cluster, store, restarted),
     ...asWarnings(checkRevoked(cluster, store, others)),
-    ...due(cluster, store, new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))),
+    ...due(cluster, store, observed),
   ]
 }
 
@@ -85,14 +86,15 @@ export function checkRevoked(cluster: Cluster, store: PkiStore | undefined, on?:
   })
 }
 
-/** `now` is the time on the hosts, because members check certificates by their own clocks. */
-function due(cluster: Cluster, store: PkiStore, now: Date): Problem[] {
+function due(cluster: Cluster, store: PkiStore, observed: ObservedState): Problem[] {
+  // Members check certificates by their own clocks.
+  const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
   const leaves = [
     ...cluster.nodes.flatMap(({ name }) => memberLeaves(cluster, name, store)),
     ...clientLeaves(cluster, store),
   ]
   const once = [...new Map(leaves.map((leaf) => [leaf.serial, leaf])).values()]
-  const soon = once.filter(({ certificate }) => isDue(certificate, now))
+  const soon = once.filter(({ certificate }) => isDue(certificate, now, followsLifetime({ cluster, observed })))
   if (soon.length === 0) return []
   const first = soon.toSorted((a, b) => a.certificate.notAfter.getTime() - b.certificate.notAfter.getTime())[0]
   const end = first?.certificate.notAfter.toISOString().slice(0, 10)

@@ -1,3 +1,4 @@
+import { recordApplied } from './applied.ts'
 import { askBeforeDowntime } from './ask-before-downtime.ts'
 import { inputsOf, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
 import { askBeforeOlderFiles } from './ask-before-older-files.ts'
@@ -39,7 +40,7 @@ export async function runStages(
     if (intent !== undefined && !session.signal.aborted) await warnOfUnfinished(session)
     throw error
   })
-  await recordMembers(session, outcome.observed)
+  await recordMembers(session, outcome.observed, change)
   return outcome
 }
 
@@ -54,8 +55,13 @@ export async function warnOfUnfinished({ state, connections, emit }: Session): P
  * Records the members after each change, for later commands that look for the members of an ended cluster. An error does not fail the
  * command, as the next change records them again.
  */
-async function recordMembers({ cluster, state }: Session, observed: ObservedState): Promise<void> {
+async function recordMembers(
+  { cluster, state }: Session,
+  observed: ObservedState,
+  { may, renewal }: ClusterChange,
+): Promise<void> {
   const store = await state.openPki().catch(() => undefined)
   if (store?.formed === undefined) return
   await store.recordMembers(membersToRecord(cluster, observed, store.formed.members)).catch(() => {})
+  if (may !== 'restart' && renewal?.lastThird !== true) await recordApplied(store, cluster).catch(() => {})
 }

@@ -60,6 +60,10 @@ export interface EventSessionOptions {
   printsHostOutput?: true
   /** The command may leave out nodes, and warns of the number of members itself. */
   countsMembers?: true
+  /** Treats every question as if there were no terminal. */
+  isUnattended?: true
+  /** Returns the cluster to work on, instead of that of the inventory. */
+  adapt?: (local: LocalCluster) => Promise<Cluster>
   /** Returns the hosts that the user has declared dead. The work begins without them, and must await `connected` before it decides anything. */
   dead?: (local: LocalCluster) => Promise<readonly NodeName[]>
   /**
@@ -77,6 +81,8 @@ export async function withSession(
     silentUnlessChanging = false,
     printsHostOutput,
     countsMembers,
+    isUnattended,
+    adapt,
     dead,
     reachAlso,
   }: EventSessionOptions,
@@ -110,7 +116,7 @@ export async function withSession(
     if (json) process.stdout.write(text)
     else answers.push(text)
   }
-  const ask = createAsk({ given: givenFlags(options), signal, aside: renderer.aside })
+  const ask = createAsk({ given: givenFlags(options), signal, aside: renderer.aside, isUnattended })
   let connections = new Map<string, Connection>()
   let log: RunLog | undefined
   let recorder: RunRecorder | undefined
@@ -118,7 +124,8 @@ export async function withSession(
   let failure: { error: unknown } | undefined
   try {
     const reveal = secretReader(ask)
-    const { cluster, state } = await loadCluster(options.inventory, reveal)
+    const local = await loadCluster(options.inventory, reveal)
+    const [cluster, state] = [(await adapt?.(local)) ?? local.cluster, local.state]
     const on = narrowed(cluster, options.on)
     log = openRunLog({ command, cluster: cluster.name, env: process.env })
     events.push(log.emit)

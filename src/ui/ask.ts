@@ -21,6 +21,8 @@ export interface Asking {
   aside<T>(work: () => Promise<T>): Promise<T>
   /** Called after Ctrl-C at a question. By default sends SIGINT to this process, as Ctrl-C does elsewhere. */
   interrupt?: () => void
+  /** Refuses questions even on a terminal. */
+  isUnattended?: true | undefined
   input?: NodeJS.ReadStream
   output?: NodeJS.WriteStream
 }
@@ -38,7 +40,7 @@ export function createAsk(asking: Asking): AskPerson {
   }
 
   function refuseWithoutTerminal(question: string, next: string): void {
-    if (input.isTTY && output.isTTY) return
+    if (input.isTTY && output.isTTY && asking.isUnattended !== true) return
     throw refusedError({
       code: 'input-needed',
       message: 'input is needed, but there is no terminal',

@@ -10,6 +10,7 @@ export const exempt: Readonly<Record<string, string>> = {
   completion: looks,
   logs: looks,
   history: looks,
+  maintain: 'it runs the stages of rotate-certs and space --reclaim, which are killed under their own names',
   'member list': looks,
   'certs list': looks,
   'auth list': looks,

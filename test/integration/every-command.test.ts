@@ -75,6 +75,7 @@ test('certificates are issued, exported, revoked and renewed', async () => {
   expect(exported).toBe(issued)
   await run('certs revoke', ['app', '--yes'])
   expect(await run('certs list', ['--all', '--local'])).toMatch(/app .*revoked/)
+  expect(await run('maintain', ['--dry-run', '--json'], { codes: [0, 4] })).toContain('"renew":[]')
   const before = await servedSerials(hosts)
   await run('rotate-certs')
   expect(differing(before, await servedSerials(hosts))).toHaveLength(2 * hosts.length)

@@ -40,12 +40,12 @@ export const certificatesSection: StatusSection<Json> = {
 
 /** Lists certificates that expire soon: those that members present, and the admin and CA certificates on the hosts. */
 function dueCertificates(facts: StatusFacts): CertificateDue[] {
-  const { cluster, now } = facts
+  const { cluster } = facts
   if (cluster.tls.mode === 'off') return []
   const at = layoutOf(cluster)
   const due = cluster.nodes.flatMap(({ name: host }) => {
     const ofHost = (use: 'admin' | 'CA', path: string) =>
-      lastOf(certificatesOnDisk(facts, host, path)).map((certificate) => ({ use, ...validity(certificate, now) }))
+      lastOf(certificatesOnDisk(facts, host, path)).map((certificate) => ({ use, ...validity(certificate, facts) }))
     const all = [
       ...memberCertificates(facts, host),
       ...ofHost('admin', at.adminCert),

@@ -10,6 +10,7 @@ import { withSession } from '../../session/session.ts'
 import { warnOfAlarms, reportEndpoints } from '../../session/print-cluster.ts'
 import type { Session } from '../../session/session.ts'
 import { afterRun } from '../../session/after-run.ts'
+import { noteOfRenewal } from '../maintain/api.ts'
 
 export function up(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'up' }, options, async (session) => {
@@ -37,6 +38,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     warnOfV2Keys(session, observed)
     await afterRun(session, options, 'failures')
     reportGone(session, gone)
+    await noteOfRenewal(session, options)
     return exitCode.done
   })
 }

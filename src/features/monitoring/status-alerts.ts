@@ -9,6 +9,13 @@ export function statusAlerts(cluster: Cluster): Alert[] {
   const { of, certificateLeft } = queriesOf(cluster)
   // A nightly renewal at 30 days causes no alert, and neither does a new short-lived certificate.
   const warnS = Math.min(21 * 86_400, (cluster.tls.leafDays * 86_400) / 4)
+  const lifetime = of('etcd_deploy_certificate_lifetime_seconds')
+  // The real lifetime counts if `status` reports one, as a signer ignores the inventory.
+  const isBelow = (share: number): string =>
+    [
+      `(${certificateLeft} < on (etcd_cluster, use) group_left () min by (etcd_cluster, use) (clamp_max(${lifetime} / 4, ${21 * 86_400})) / ${share})`,
+      `(${certificateLeft} < ${warnS / share} unless on (etcd_cluster, use) ${lifetime})`,
+    ].join(' or ')
   const isFresh = `time() - max by (etcd_cluster) (${of('etcd_deploy_status_timestamp_seconds')}) < 900`
   const isMissing = `absent((${isFresh}) and on (etcd_cluster) ${of('etcd_deploy_alarm')})`
   return [
@@ -28,8 +35,8 @@ export function statusAlerts(cluster: Cluster): Alert[] {
       name: 'etcdCertificateExpiring',
       summary: `the {{ $labels.use }} certificate on ${member} has ${duration} left`,
       next: 'Renew it: etcd-deploy rotate-certs, for a CA with --ca; for a client, etcd-deploy status prints the command',
-      warning: [`${certificateLeft} < ${warnS}`, '10m'],
-      critical: [`${certificateLeft} < ${warnS / 3}`, '10m'],
+      warning: [isBelow(1), '10m'],
+      critical: [isBelow(3), '10m'],
     },
     {
       // A machine that does not answer tells no expiry date, and gets no new certificate.
@@ -44,8 +51,35 @@ export function statusAlerts(cluster: Cluster): Alert[] {
       next: 'Check the cron job that runs etcd-deploy status --metrics, and its node_exporter',
       warning: [`label_replace(${isMissing}, "etcd_cluster", "${cluster.name}", "", "")`, '15m'],
     },
+    ...maintainAlerts(cluster),
     ...backupAlerts(cluster),
     ...journalAlerts(cluster),
+  ]
+}
+
+/** The metrics exist only after a run of `maintain`. Their age is measured from the reading, which may be minutes old itself. */
+function maintainAlerts(cluster: Cluster): Alert[] {
+  const { of } = queriesOf(cluster)
+  const age = `${of('etcd_deploy_status_timestamp_seconds')} - ${of('etcd_deploy_maintain_timestamp_seconds')}`
+  return [
+    {
+      name: 'etcdMaintainStopped',
+      summary: `the schedule of etcd-deploy maintain has not run for ${duration}`,
+      next: 'Check its timer or job; etcd-deploy status names the machine',
+      warning: [`${age} > 2 * ${of('etcd_deploy_maintain_interval_seconds')} + 60`, '10m'],
+    },
+    {
+      name: 'etcdMaintainTooSlow',
+      summary: 'etcd-deploy maintain runs too seldom for the lifetime of the certificates',
+      next: 'Install its timer again: etcd-deploy maintain --install',
+      warning: [`${of('etcd_deploy_maintain_too_slow')} == 1`, '10m'],
+    },
+    {
+      name: 'etcdMaintainFailed',
+      summary: 'the last run of etcd-deploy maintain has failed',
+      next: 'Run it, and see the cause: etcd-deploy maintain',
+      warning: [`${of('etcd_deploy_maintain_failed')} == 1`, '10m'],
+    },
   ]
 }
 

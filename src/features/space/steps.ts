@@ -49,14 +49,16 @@ export function compact(revision: bigint, finished: Finished): EtcdStep {
   }
 }
 
-export function defragment(cluster: Cluster, finished: Finished): EtcdStep {
+/** `among`: the only members that it may defragment. */
+export function defragment(cluster: Cluster, finished: Finished, among?: readonly string[]): EtcdStep {
   return {
     name: 'defragment',
     barrier: true,
     probe: busyProbe(cluster),
     next: (_, observed) => {
       const canSpareVoter = failuresSurvived(voters(cluster, observed)) > 0
-      const next = nextDefrag(healthyDatabases(observed), defragsIn(finished), { canSpareVoter })
+      const databases = healthyDatabases(observed).filter(({ name }) => among?.includes(name) !== false)
+      const next = nextDefrag(databases, defragsIn(finished), { canSpareVoter })
       const node = cluster.nodes.find(({ name }) => name === next?.name)
       if (next === undefined || node === undefined) return []
       const waits = waitsForBusy(cluster, observed)

@@ -4,6 +4,7 @@ import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
 import type { CertificateStatus } from '../../observe/member-certificates.ts'
 import type { AuthStatus } from '../auth/api.ts'
 import type { BackupsStatus } from '../backups/api.ts'
+import type { MaintenanceStatus } from '../maintain/api.ts'
 import type { CertificateDue, CertificateRequestStatus } from '../certificates/api.ts'
 import type { JournalStatus } from '../journal/api.ts'
 
@@ -50,6 +51,8 @@ export interface ClusterStatus {
   journal?: JournalStatus
   /** Users and roles. Absent if the inventory has no `auth`. */
   auth?: AuthStatus
+  /** The runs of `maintain`. Absent if the hosts know of none, unless a signer decides the lifetimes. */
+  maintenance?: MaintenanceStatus
   warnings: {
     /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
     code?: string | undefined
@@ -68,7 +71,14 @@ export interface ClusterStatus {
 /** The keys that the sections of features add. */
 export type SectionsJson = Pick<
   ClusterStatus,
-  'certificatesDue' | 'certificateRequests' | 'deliveries' | 'clientCertificates' | 'backups' | 'journal' | 'auth'
+  | 'certificatesDue'
+  | 'certificateRequests'
+  | 'deliveries'
+  | 'clientCertificates'
+  | 'backups'
+  | 'journal'
+  | 'auth'
+  | 'maintenance'
 >
 
 export interface QuorumStatus {

@@ -23,6 +23,7 @@ function textFiles(cluster: Cluster): string[] {
     at.formed,
     at.operation,
     at.adopted,
+    at.maintained,
     ...featurePaths(cluster, 'text', 'script'),
     at.binarySums,
     at.clientCa,

@@ -33,6 +33,15 @@ const cron = (time: string): Series => ({ 'etcd_deploy_status_timestamp_seconds{
 const expiry = (days: number): Series => ({
   'etcd_deploy_certificate_expiry_timestamp_seconds{}': String(days * 86_400),
 })
+const ofLifetime = (lifeDays: number, leftDays: number): Series => ({
+  'etcd_deploy_certificate_expiry_timestamp_seconds{use="peer",member="a"}': String(leftDays * 86_400),
+  'etcd_deploy_certificate_lifetime_seconds{use="peer"}': String(lifeDays * 86_400),
+})
+const maintained = (time: string): Series => ({
+  'etcd_deploy_status_timestamp_seconds{}': '0+60',
+  'etcd_deploy_maintain_timestamp_seconds{}': time,
+  'etcd_deploy_maintain_interval_seconds{}': '600',
+})
 const backup = (kind: string): Series => ({ [`etcd_deploy_backup_timestamp_seconds{kind="${kind}"}`]: '0' })
 const fsync = 'etcd_disk_wal_fsync_duration'
 const commit = 'etcd_disk_backend_commit_duration'
@@ -79,6 +88,11 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
   ['etcdAlarmCorrupt critical', 2, { 'etcd_deploy_alarm{alarm="CORRUPT"}': '0 0 1' }],
   ['etcdCertificateExpiring warning', 10, expiry(20), expiry(29)],
   ['etcdCertificateExpiring critical', 10, expiry(6), expiry(8)],
+  ['etcdCertificateExpiring warning', 10, ofLifetime(1, 0.24), ofLifetime(1, 0.3), ofLifetime(365, 22)],
+  ['etcdCertificateExpiring critical', 10, ofLifetime(1, 0.08), ofLifetime(1, 0.2)],
+  ['etcdMaintainStopped warning', 32, maintained('0'), maintained('0+60')],
+  ['etcdMaintainTooSlow warning', 12, { 'etcd_deploy_maintain_too_slow{}': '0 0 1' }],
+  ['etcdMaintainFailed warning', 12, { 'etcd_deploy_maintain_failed{}': '0 0 1' }],
   ['etcdCertificateNotDelivered warning', 62, { 'etcd_deploy_certificate_delivered{}': '1 1 0' }],
   ['etcdStatusMetricsMissing warning', 30, cron('0'), cron('0+60')],
   [

@@ -9,6 +9,8 @@ export interface RotateOptions extends OperationOptions, AfterRunOptions {
   only?: LeafKind[]
   /** Only certificates that expire within so many days. */
   ifExpiring?: number
+  /** Not an option: the run is the renewal of `maintain`. */
+  lastThird?: true
   ca?: true
   to?: 'imported'
 }

@@ -16,25 +16,30 @@ import { proveCertificates } from '../verify.ts'
 import type { ClusterChange } from '../../../session/cluster-change.ts'
 import { isUnfinished, liveRun } from '../../../session/live-run.ts'
 import { certificatesBeside } from '../../../session/operation/beside.ts'
-import { namedInventory } from '../../../session/options.ts'
+import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import type { Session } from '../../../session/session.ts'
 import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
 import { certificates } from '../../../steps/certificates.ts'
 import { start } from '../../../steps/start.ts'
 import type { RotateOptions } from './command.ts'
-import { isAnyExpiring } from './expiring.ts'
+import { dueForRenewal, inLastThird } from './expiring.ts'
 import { afterRun, checkAfterRun } from '../../../session/after-run.ts'
 
 /** Renews the certificates of members and clients. With `--if-expiring`, this is the nightly job, which other work must not stop. */
 export async function renew(session: Session, options: RotateOptions): Promise<ExitCode> {
   const renewal = renewalOf(session, options)
-  const isNightly = options.ifExpiring !== undefined
+  const isNightly = isNightlyRun(options)
   const { default: playbook } = await import('../../../../playbooks/rotate-certs.ts')
   if (!isNightly) await refuseDeliveriesEarly(session, options)
   const stages = isNightly ? leavingStopped(playbook.stages) : playbook.stages
   try {
-    await renewWith(session, options, stages, { renewal, ...(!isNightly && { isCertain: true }) })
+    await renewWith(session, options, stages, {
+      renewal,
+      ...(!isNightly && { isCertain: true }),
+      // The inventory may already name the next release.
+      ...(options.lastThird && { mixesReleases: true }),
+    })
   } catch (error) {
     if (!isUnfinished(error) && !(error instanceof AnotherRun)) throw error
     if (!isNightly && error instanceof DeployError && isUnfinished(error))
@@ -43,6 +48,15 @@ export async function renew(session: Session, options: RotateOptions): Promise<E
     await renewBeside(session, options, renewal, error)
   }
   return exitCode.done
+}
+
+/** The nightly job of `maintain`. */
+export function renewDue(session: Session, options: CommonOptions): Promise<ExitCode> {
+  return renew(session, { ...options, lastThird: true })
+}
+
+function isNightlyRun({ ifExpiring, lastThird }: RotateOptions): boolean {
+  return ifExpiring !== undefined || lastThird === true
 }
 
 /** The nightly job must not start a member that the user has stopped, nor wait for others that lack their quorum without it. */
@@ -67,7 +81,7 @@ async function renewBeside(whole: Session, options: RotateOptions, renewal: Rene
   const session = withoutNewNodes(whole, all)
   const observed = hostsOf(session.cluster, all)
   if (store === undefined || reachedHosts(observed).length === 0) throw refusal
-  const isDue = isAnyExpiring(session.cluster, store, observed, renewal)
+  const isDue = dueForRenewal(session.cluster, store, observed, renewal).length > 0
   if (live !== undefined || refusal instanceof AnotherRun) {
     if (isDue) throw live ?? refusal
     return
@@ -99,12 +113,17 @@ async function renewWith(
   }
   const store = await session.state.openPkiToSign()
   // A cron job that changed nothing has nothing to verify.
-  if (store !== undefined && (options.ifExpiring === undefined || session.changed.size > 0)) {
+  if (store !== undefined && (!isNightlyRun(options) || session.changed.size > 0)) {
     await proveCertificates(session, options, store, change)
     warnOfCa(session, options, store)
   }
   if (store !== undefined && change.operation !== undefined) await renewHandedOut(session, store, observed)
-  await finish(session, options, observed, change.operation === undefined ? undefined : nightlyLine(options))
+  await finish(
+    session,
+    options,
+    observed,
+    change.operation === undefined && options.lastThird !== true ? undefined : nightlyLine(options),
+  )
 }
 
 /** Delivers the certificates of clients. Fails if hosts were unreachable, because they still have their old certificates. */
@@ -166,7 +185,8 @@ function warnOfCa({ emit }: Session, { ifExpiring = 30 }: RotateOptions, store: 
   })
 }
 
-function renewalOf({ on, cluster }: Session, { only, ifExpiring }: RotateOptions): Renewal {
+function renewalOf({ on, cluster }: Session, { only, ifExpiring, lastThird }: RotateOptions): Renewal {
+  if (lastThird === true) return inLastThird
   if (on !== undefined && only?.includes('client') === true)
     throw usageError('--only client cannot be combined with --on: the client certificate is the same on all hosts')
   if (on !== undefined && cluster.tls.certificates === 'shared')
@@ -187,5 +207,6 @@ function isDelivered({ cluster }: Session, name: string): boolean {
 }
 
 function nightlyLine(options: RotateOptions): string {
+  if (options.lastThird === true) return `etcd-deploy maintain${namedInventory(options)}`
   return `etcd-deploy rotate-certs --if-expiring ${options.ifExpiring ?? 30}d${namedInventory(options)}`
 }

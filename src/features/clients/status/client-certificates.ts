@@ -1,5 +1,6 @@
 import { usableClients } from '../../../desired/revoked-clients.ts'
 import type { Cluster } from '../../../inventory/model.ts'
+import { followsLifetime } from '../../../observe/follows-lifetime.ts'
 import { handedOut } from '../../../pki/handed-out.ts'
 import { daysLeft, isDue } from '../../../pki/reissue.ts'
 import type { PkiStore } from '../../../pki/store.ts'
@@ -23,7 +24,8 @@ interface Json {
 }
 
 export const clientCertificatesSection: StatusSection<Json, ClientCertificateStatus[]> = {
-  read: ({ cluster }, pki) => Promise.resolve(clientCertificates(cluster, pki, new Date())),
+  read: ({ cluster }, pki, observed) =>
+    Promise.resolve(clientCertificates(cluster, pki, new Date(), followsLifetime({ cluster, observed }))),
   evaluate: (_, found = []) => ({ json: found.length === 0 ? {} : { clientCertificates: found } }),
   needsAttention: ({ clientCertificates: all = [] }) => all.some(({ due }) => due),
   lines: clientLines,
@@ -35,6 +37,7 @@ export function clientCertificates(
   { tls, deliveries = [] }: Cluster,
   store: PkiStore | undefined,
   now: Date,
+  byLifetime = false,
 ): ClientCertificateStatus[] {
   if (store === undefined || tls.mode === 'off') return []
   return usableClients(store)
@@ -48,7 +51,13 @@ export function clientCertificates(
       const isRenewed = (store.leaf(client, 'client') ?? leaf).serial !== leaf.serial
       const next = `etcd-deploy certs ${isRenewed ? `export ${client} --format pem` : `issue ${client}`}`
       return [
-        { client, notAfter: certificate.notAfter.toISOString(), daysLeft: days, due: isDue(certificate, now), next },
+        {
+          client,
+          notAfter: certificate.notAfter.toISOString(),
+          daysLeft: days,
+          due: isDue(certificate, now, byLifetime),
+          next,
+        },
       ]
     })
 }

@@ -1,3 +1,4 @@
+import { followsLifetime } from '../../../observe/follows-lifetime.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
@@ -13,21 +14,29 @@ export interface DeliveryStatus {
   /** The expiry of the certificate on the machine. */
   notAfter: string | null
   daysLeft: number | null
-  /** True if it expires within 30 days. */
+  /** True if it expires within 30 days; with `maintain` or a signer, also within a quarter of its lifetime. */
   due: boolean
   /** How the files differ from those in `pki/`, or that `reloadWith` has not succeeded. */
   differs: string | null
 }
+
+/** The machines are read before it is known which of the two verdicts applies. */
+export type FoundDelivery = DeliveryStatus & { dueByLifetime?: boolean }
 
 interface Json {
   deliveries?: DeliveryStatus[]
 }
 
 /** The certificates of clients with `deliver`, on their machines. */
-export const deliveriesSection: StatusSection<Json, DeliveryStatus[] | undefined> = {
+export const deliveriesSection: StatusSection<Json, FoundDelivery[] | undefined> = {
   readMachines: async (context) =>
     hasDeliveries(context.cluster) ? (await import('./read-deliveries.ts')).deliveriesStatus(context) : undefined,
-  evaluate: (_, deliveries) => ({ json: deliveries === undefined ? {} : { deliveries } }),
+  evaluate(facts, found) {
+    const deliveries = found?.map(({ dueByLifetime = false, ...each }) =>
+      followsLifetime(facts) ? { ...each, due: dueByLifetime } : each,
+    )
+    return { json: deliveries === undefined ? {} : { deliveries } }
+  },
   needsAttention: ({ deliveries = [] }) => deliveries.some(({ due, differs }) => due || differs !== null),
   lines: deliveryLines,
   metrics: [

@@ -3,10 +3,10 @@ import { daysLeft, isDue } from '../../../pki/reissue.ts'
 import { compareDeliveries, notRevoked } from '../delivery/compare.ts'
 import { readDeliveries, type DeliveryReading } from '../delivery/read.ts'
 import type { MachineContext } from '../../../session/machines.ts'
-import type { DeliveryStatus } from './deliveries.ts'
+import type { FoundDelivery } from './deliveries.ts'
 
 /** Reads the client certificates on their machines, and compares them with `pki/` if this controller has it. */
-export async function deliveriesStatus(context: MachineContext): Promise<DeliveryStatus[]> {
+export async function deliveriesStatus(context: MachineContext): Promise<FoundDelivery[]> {
   const { deliveries = [] } = context.cluster
   const store = await context.state.openPki().catch(() => undefined)
   const hurried = notRevoked(deliveries, store).map(({ machine, ...delivery }) => {
@@ -27,11 +27,17 @@ export async function deliveriesStatus(context: MachineContext): Promise<Deliver
 /** A machine that hangs must not delay the status of the cluster for long. */
 const longestMs = 8000
 
-function certificateOf({ delivery, observed }: DeliveryReading, now: Date): Omit<DeliveryStatus, 'differs'> {
+function certificateOf({ delivery, observed }: DeliveryReading, now: Date): Omit<FoundDelivery, 'differs'> {
   const { client, machine, directory } = delivery
   const none = { client, host: machine.name, directory, notSeen: null, notAfter: null, daysLeft: null, due: false }
   if (observed instanceof DeployError) return { ...none, notSeen: observed.message }
   const found = observed.files.get(`${client}.crt`)?.certificates[0]
   if (found === undefined) return none
-  return { ...none, notAfter: found.notAfter.toISOString(), daysLeft: daysLeft(found, now), due: isDue(found, now) }
+  return {
+    ...none,
+    notAfter: found.notAfter.toISOString(),
+    daysLeft: daysLeft(found, now),
+    due: isDue(found, now),
+    dueByLifetime: isDue(found, now, true),
+  }
 }

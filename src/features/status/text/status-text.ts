@@ -27,6 +27,12 @@ export function statusText(status: ClusterStatus, shown: Shown, sections: readon
     .join('\n\n')
 }
 
+/** The lines below the table that name problems, without the warnings. */
+export function problemLines(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): string[] {
+  const ofSections = sections.flatMap((section) => section.lines(status, colors))
+  return [...troubles(status, colors), ...operationLines(status, colors), ...driftLines(status, colors), ...ofSections]
+}
+
 function facts({ members, raftTerm, revision, clusterId }: ClusterStatus, colors: Colors): string {
   const versions = [...new Set(members.flatMap(({ version }) => version ?? []))]
   const quotas = [...new Set(members.flatMap(({ db }) => db?.quotaBytes ?? []))]

@@ -1,0 +1,3 @@
+/** What other features may import from this one. */
+export { noteOfRenewal } from './first-up.ts'
+export type { MaintenanceStatus } from './status.ts'

@@ -1,0 +1,50 @@
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { dueForRenewal } from '../certificates/api.ts'
+import { canDefragment, checkDefrag, mostlyUnused } from '../space/api.ts'
+import type { CurrentStatus } from '../status/api.ts'
+
+/** The work of one run. */
+export interface Due {
+  /** Such as `node1 (server)`. */
+  renew: string[]
+  /** The clients whose machines lack the newest files, such as `patroni on db1`. */
+  deliver: string[]
+  defragment: NodeName[]
+}
+
+export function dueWork(cluster: Cluster, store: PkiStore, { status, observed }: CurrentStatus): Due {
+  const mayDefragment = status.operation === null && status.brokenLinks.length === 0 && canDefragment(cluster, observed)
+  const outdated = (status.deliveries ?? []).filter(
+    ({ client, host, differs }) =>
+      differs !== null && cluster.deliveries?.some((each) => each.client === client && each.machine.name === host),
+  )
+  return {
+    renew: dueForRenewal(cluster, store, observed),
+    deliver: outdated.map(({ client, host }) => `${client} on ${host}`),
+    defragment: mayDefragment
+      ? mostlyUnused(observed).filter((name) => checkDefrag(cluster, name, observed).length === 0)
+      : [],
+  }
+}
+
+/** One line for each kind of work, such as `renew node1 (server)`. */
+export function dueLines(due: Due): string[] {
+  return (['renew', 'deliver', 'defragment'] as const)
+    .filter((work) => due[work].length > 0)
+    .map((work) => `${work} ${due[work].join(', ')}`)
+}
+
+/**
+ * Leaves out what a renewal would otherwise apply of an inventory that may be edited: its revocations, and the machines of clients that
+ * have no certificate yet.
+ */
+export function withoutNews(cluster: Cluster, { status }: CurrentStatus): Cluster {
+  const deliveries = cluster.deliveries?.filter(({ client, machine, directory }) => {
+    const found = status.deliveries?.find(
+      (each) => each.client === client && each.host === machine.name && each.directory === directory,
+    )
+    return found !== undefined && (found.notAfter !== null || found.notSeen !== null)
+  })
+  return { ...cluster, tls: { ...cluster.tls, revoked: [] }, ...(deliveries && { deliveries }) }
+}

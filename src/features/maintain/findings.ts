@@ -1,0 +1,136 @@
+import { warningOf } from '../../base/errors.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { handedOut } from '../../pki/handed-out.ts'
+import { isInLastThird, daysLeft } from '../../pki/reissue.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { quotaProblems } from '../../preflight/quota.ts'
+import { releaseProblems } from '../../preflight/releases/problems.ts'
+import { describeSame } from '../../session/applied.ts'
+import { noColors } from '../../ui/colors.ts'
+import { checkDefrag, mostlyUnused } from '../space/api.ts'
+import { problemLines, type CurrentStatus } from '../status/api.ts'
+import type { Due } from './due.ts'
+
+/** Something that needs a person. */
+export interface MaintainFinding {
+  /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
+  code?: string | undefined
+  host?: string | undefined
+  message: string
+  next: string[]
+}
+
+export interface Facts extends CurrentStatus {
+  /** The inventory that was applied last, and the local one. */
+  cluster: Cluster
+  local: Cluster
+  store: PkiStore
+  /** The work that a dry run leaves, which needs no person. */
+  left?: Due
+}
+
+export function findingsOf(facts: Facts): MaintainFinding[] {
+  const { cluster, observed } = facts
+  const problems = [
+    ...quotaProblems(cluster, observed),
+    ...cluster.nodes.flatMap(({ name }) => checkDefrag(cluster, name, observed)),
+    ...releaseProblems(cluster.version, observed, cluster.auth),
+  ]
+  return [
+    ...ofStatus(facts),
+    ...notApplied(facts),
+    ...problems.map(({ error }) => warningOf(error)),
+    ...notDefragmented(facts),
+    ...endingCa(facts),
+    ...notDelivered(facts),
+  ]
+}
+
+/** All that decides the exit code of `status`. Its other warnings, such as a slow disk, may stay for years, and would be reported every night. */
+function ofStatus({ status, sections }: Facts): MaintainFinding[] {
+  const lines = problemLines(status, noColors, sections)
+  const { notSeen } = status.drift
+  const warnings = status.warnings.filter(
+    ({ code = '', isError, needsAttention }) =>
+      alsoReported.has(code) || ((isError ?? needsAttention) === true && !endedByThisRun.has(code)),
+  )
+  return [
+    ...fromLines(lines),
+    ...(notSeen === null ? [] : [{ message: `drift could not be checked: ${notSeen}`, next: [] }]),
+    ...warnings.map(({ code, host, message, next }) => ({ code, host: host ?? undefined, message, next })),
+  ]
+}
+
+const alsoReported = new Set(['disk-full', 'backup-suspect', 'certificates-revoked'])
+const endedByThisRun = new Set(['maintain-stopped', 'maintain-failed'])
+
+/** `status` marks the first line of a problem, and indents the others. */
+function fromLines(lines: readonly string[]): MaintainFinding[] {
+  const findings: MaintainFinding[] = []
+  for (const line of lines) {
+    if (line.startsWith(' ')) findings.at(-1)?.next.push(line.trim())
+    else findings.push({ message: line.replace(/^\S /u, ''), next: [] })
+  }
+  return findings
+}
+
+function notApplied({ cluster, local }: Facts): MaintainFinding[] {
+  if (describeSame(cluster, local)) return []
+  return [
+    {
+      code: 'inventory-not-applied',
+      message: `${local.file} differs from the inventory that was applied last, which maintain has used`,
+      next: ['see the changes: etcd-deploy plan', 'then apply them: etcd-deploy up'],
+    },
+  ]
+}
+
+function notDefragmented({ observed, left }: Facts): MaintainFinding[] {
+  const names = mostlyUnused(observed).filter((name) => left?.defragment.includes(name) !== true)
+  if (names.length === 0) return []
+  return [
+    {
+      host: names.join(', '),
+      message:
+        'most of the database is free space; maintain defragments only a healthy cluster without an unfinished operation that can spare a member',
+      next: ['to return it to the disk: etcd-deploy space --reclaim'],
+    },
+  ]
+}
+
+/** Earlier than `status`, as every client must get the next CA first. */
+function endingCa({ cluster, store, status }: Facts): MaintainFinding[] {
+  const now = new Date(status.time)
+  const isReported = store.next !== undefined || status.certificatesDue.some(({ use }) => use === 'CA')
+  const ca = store.expiringCa()
+  if (cluster.tls.mode === 'off' || isReported || daysLeft(ca, now) >= 120 || !isInLastThird(ca, now)) return []
+  return [
+    {
+      code: 'ca-expiring',
+      message: `the CA expires on ${dayOf(ca.notAfter)}, and all certificates with it`,
+      next: ['replace it: etcd-deploy rotate-certs --ca'],
+    },
+  ]
+}
+
+/** `status` reports these only near their end. */
+function notDelivered({ store, status }: Facts): MaintainFinding[] {
+  return (status.clientCertificates ?? []).flatMap(({ client, due, next }) => {
+    const certificate = handedOut(store, client)?.certificate
+    if (due || certificate === undefined || !isInLastThird(certificate, new Date(status.time))) return []
+    return [
+      {
+        code: 'client-not-delivered',
+        message: `the client certificate of ${client} expires on ${dayOf(certificate.notAfter)}, and maintain cannot deliver the next one`,
+        next: [
+          `write it, and copy it to the client: ${next}`,
+          `or let maintain deliver it: set tls.clients.${client}.deliver`,
+        ],
+      },
+    ]
+  })
+}
+
+function dayOf(date: Date): string {
+  return date.toISOString().slice(0, 10)
+}

@@ -1,0 +1,41 @@
+export const dayS = 86_400
+
+const units = { d: dayS, h: 3600, m: 60, s: 1 }
+
+/** Converts `30s`, `30m`, `6h` or `1d`. */
+export function secondsOf(text: string): number | undefined {
+  const [, count = '', unit] = /^([1-9]\d{0,4})([smhd])$/.exec(text) ?? []
+  return unit === undefined ? undefined : Number(count) * units[unit as keyof typeof units]
+}
+
+export function intervalText(seconds: number): string {
+  const [unit, size] = Object.entries(units).find(([, each]) => seconds % each === 0) ?? ['s', 1]
+  return `${seconds / size}${unit}`
+}
+
+/** Each of these divides the next larger unit, so that cron and systemd keep it exactly. */
+export const intervals = [
+  10,
+  20,
+  30,
+  ...[1, 2, 5, 10, 15, 30].map((minutes) => minutes * units.m),
+  ...[1, 2, 3, 4, 6, 12, 24].map((hours) => hours * units.h),
+]
+
+/**
+ * Returns the interval for certificates with this lifetime. A renewal is due at a third of it, and `status` warns at a quarter: two runs fit
+ * in between, and eight before the expiry.
+ */
+export function intervalFor(lifetimeS: number | null): number {
+  return intervals.findLast((each) => each <= (lifetimeS ?? Infinity) / 24) ?? 10
+}
+
+/** A single failed run could let the certificates expire. */
+export function isTooSlow(everyS: number, lifetimeS: number | null): boolean {
+  return lifetimeS !== null && everyS > lifetimeS / 6
+}
+
+/** One run may be missed or late. The minute is for the run itself. */
+export function overdueAfterS(everyS: number): number {
+  return 2 * everyS + 60
+}

@@ -1,0 +1,92 @@
+import { hostname } from 'node:os'
+
+import { z } from 'zod'
+
+import { administrator } from '../../base/own-user.ts'
+import { runScript } from '../../engine/run-script.ts'
+import { layoutOf } from '../../etcd/layout.ts'
+import type { Script } from '../../host/host.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { contextOf, type Session } from '../../session/session.ts'
+import { dayS } from './interval.ts'
+
+export interface LastRun {
+  /** When it ended, RFC 3339. */
+  time: string
+  administrator: string
+  controller: string
+  /** `attention`: it has reported something that needs a person. `locked`: it gave way to another run. */
+  result: 'done' | 'attention' | 'locked' | 'failed'
+}
+
+export interface Schedule {
+  everySeconds: number
+  /** The time and the controller of the last run that the schedule has started. */
+  time: string
+  controller: string
+}
+
+/** What each host keeps about `maintain`. */
+export interface RunRecord {
+  lastRun: LastRun
+  schedule: Schedule | null
+}
+
+/** A host that was away has an older record, and a new member has none. */
+export function newestRecord(cluster: Cluster, observed: ObservedState): RunRecord | undefined {
+  const path = layoutOf(cluster).maintained
+  return reachedHosts(observed)
+    .flatMap(([, { files }]) => parsed(files.get(path)?.text ?? ''))
+    .toSorted((a, b) => Date.parse(a.lastRun.time) - Date.parse(b.lastRun.time))
+    .at(-1)
+}
+
+/** A run by a person leaves the schedule as it is. Any other counts as scheduled: by default as before, or nightly. */
+export function nextRecord(
+  before: RunRecord | undefined,
+  { result, everyS, isByHand }: { result: LastRun['result']; everyS: number | undefined; isByHand: boolean },
+): RunRecord {
+  const run = { time: new Date().toISOString(), controller: hostname() }
+  const lastRun = { ...run, administrator: administrator(), result }
+  if (isByHand && everyS === undefined) return { lastRun, schedule: before?.schedule ?? null }
+  return { lastRun, schedule: { ...run, everySeconds: everyS ?? before?.schedule?.everySeconds ?? dayS } }
+}
+
+/** Needs no lock, as the file is replaced whole. Returns the hosts on which it has failed. */
+export function writeRecord(session: Session, record: RunRecord): Promise<string[]> {
+  const { maintained, formed } = layoutOf(session.cluster)
+  const text = '[ ! -e "$2" ] || { printf "%s\\n" "$3" >"$1.new" && mv -f "$1.new" "$1"; }'
+  return onAll(session, 'record the run', { text, args: [maintained, formed, JSON.stringify(record)] })
+}
+
+/** Returns the hosts on which it has failed. */
+export function removeRecord(session: Session): Promise<string[]> {
+  const script = { text: 'rm -f -- "$1"', args: [layoutOf(session.cluster).maintained] }
+  return onAll(session, 'remove the record of maintain', script)
+}
+
+async function onAll(session: Session, what: string, script: Script): Promise<string[]> {
+  const { connections, signal, timeoutMs } = contextOf(session)
+  const failed = [...connections].map(async ([name, connection]) => {
+    if (connection.kind !== 'connected') return [name]
+    const options = { what, signal, timeoutMs: timeoutMs(name) }
+    const result = await runScript(connection.host, script, options).catch(() => undefined)
+    return result?.code === 0 ? [] : [name]
+  })
+  return (await Promise.all(failed)).flat()
+}
+
+function parsed(text: string): RunRecord[] {
+  try {
+    return [recordSchema.parse(JSON.parse(text))]
+  } catch {
+    return []
+  }
+}
+
+const run = { time: z.iso.datetime(), controller: z.string() }
+const recordSchema = z.object({
+  lastRun: z.object({ ...run, administrator: z.string(), result: z.enum(['done', 'attention', 'locked', 'failed']) }),
+  schedule: z.object({ ...run, everySeconds: z.int().positive() }).nullable(),
+})

@@ -1,0 +1,127 @@
+import { followsLifetime } from '../../observe/follows-lifetime.ts'
+import { unixSeconds, type StatusSection, type StatusWarning } from '../../session/status-section.ts'
+import { cleanLine } from '../../ui/text.ts'
+import { ageText } from '../../ui/units.ts'
+import { dayS, intervalFor, intervalText, isTooSlow, overdueAfterS } from './interval.ts'
+import { newestRecord, type LastRun, type Schedule } from './last-run.ts'
+import { clientLifetimes, memberLifetimes, shortestRenewed, type Lifetime } from './lifetimes.ts'
+
+export interface MaintenanceStatus {
+  /** Null if no host has recorded a run of `maintain`. */
+  lastRun: (LastRun & { ageSeconds: number }) | null
+  /** Null if only people have run it. */
+  schedule: (Schedule & { stopped: boolean; tooSlow: boolean }) | null
+  lifetimes: Lifetime[]
+  /** The interval that suits these lifetimes. */
+  advisedSeconds: number
+}
+
+interface Json {
+  maintenance?: MaintenanceStatus
+}
+
+export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
+  read: ({ cluster }, pki, observed) =>
+    Promise.resolve(followsLifetime({ cluster, observed }) ? clientLifetimes(cluster, pki) : []),
+  evaluate(facts, ofClients = []) {
+    if (!followsLifetime(facts)) return { json: {} }
+    const { lastRun, schedule } = newestRecord(facts.cluster, facts.observed) ?? {}
+    const lifetimes = [...memberLifetimes(facts), ...ofClients]
+    const shortestS = shortestRenewed(facts.cluster, lifetimes)
+    const ageOf = (time: string): number => Math.max(0, Math.round((facts.now.getTime() - Date.parse(time)) / 1000))
+    const maintenance: MaintenanceStatus = {
+      lastRun: lastRun ? { ...lastRun, ageSeconds: ageOf(lastRun.time) } : null,
+      schedule: schedule
+        ? {
+            ...schedule,
+            stopped: ageOf(schedule.time) > overdueAfterS(schedule.everySeconds),
+            tooSlow: isTooSlow(schedule.everySeconds, shortestS),
+          }
+        : null,
+      lifetimes,
+      advisedSeconds: intervalFor(shortestS),
+    }
+    return { json: { maintenance }, warnings: warningsOf(maintenance, shortestS) }
+  },
+  needsAttention: () => false,
+  lines: () => [],
+  summary({ maintenance: { lastRun, schedule } = none }) {
+    if (lastRun === null) return undefined
+    const every = schedule === null ? 'no schedule' : `every ${intervalText(schedule.everySeconds)}`
+    const { ageSeconds, controller, result } = lastRun
+    return cleanLine(`last maintain ${ageText(ageSeconds)} ago on ${controller}: ${results[result]} · ${every}`)
+  },
+  metrics: [
+    {
+      name: 'etcd_deploy_maintain_timestamp_seconds',
+      help: 'When the schedule has last run etcd-deploy maintain.',
+      samples: ({ maintenance: { schedule } = none }) => (schedule === null ? [] : [[{}, unixSeconds(schedule.time)]]),
+    },
+    {
+      name: 'etcd_deploy_maintain_interval_seconds',
+      help: 'The interval of that schedule.',
+      samples: ({ maintenance: { schedule } = none }) => (schedule === null ? [] : [[{}, schedule.everySeconds]]),
+    },
+    {
+      name: 'etcd_deploy_maintain_too_slow',
+      help: '1 if that interval is too long for the lifetime of a certificate.',
+      samples: ({ maintenance: { schedule } = none }) => (schedule === null ? [] : [[{}, Number(schedule.tooSlow)]]),
+    },
+    {
+      name: 'etcd_deploy_maintain_failed',
+      help: '1 if the last run of etcd-deploy maintain could not do its work.',
+      samples: ({ maintenance: { lastRun } = none }) =>
+        lastRun === null ? [] : [[{}, Number(lastRun.result === 'failed')]],
+    },
+    {
+      name: 'etcd_deploy_certificate_lifetime_seconds',
+      help: 'The whole validity of the certificates for this use.',
+      samples: ({ maintenance: { lifetimes } = none }) => lifetimes.map(({ use, seconds }) => [{ use }, seconds]),
+    },
+  ],
+}
+
+const none: MaintenanceStatus = { lastRun: null, schedule: null, lifetimes: [], advisedSeconds: dayS }
+
+const results: Record<LastRun['result'], string> = {
+  done: 'done',
+  attention: 'something needed a person',
+  locked: 'gave way to another run',
+  failed: 'failed',
+}
+
+function warningsOf(
+  { lastRun, schedule, advisedSeconds }: MaintenanceStatus,
+  shortestS: number | null,
+): StatusWarning[] {
+  const warnings: Pick<StatusWarning, 'code' | 'message' | 'next'>[] = []
+  if (schedule?.stopped === true)
+    warnings.push({
+      code: 'maintain-stopped',
+      message: `maintain should run every ${intervalText(schedule.everySeconds)}, but its last scheduled run was at ${minuteOf(schedule.time)}`,
+      next: [
+        `check its timer or job on ${schedule.controller}, or run it from this machine: etcd-deploy maintain --install`,
+        'if it is no longer wanted: etcd-deploy maintain --uninstall',
+      ],
+    })
+  if (schedule?.tooSlow === true)
+    warnings.push({
+      code: 'maintain-too-slow',
+      message: `maintain runs every ${intervalText(schedule.everySeconds)}, which is too seldom for certificates that last ${ageText(shortestS ?? 0)}`,
+      next: [
+        `on ${schedule.controller}, install its timer again: etcd-deploy maintain --install`,
+        `or let your own schedule run it every ${intervalText(advisedSeconds)}: etcd-deploy maintain --every ${intervalText(advisedSeconds)}`,
+      ],
+    })
+  if (lastRun?.result === 'failed')
+    warnings.push({
+      code: 'maintain-failed',
+      message: `the last run of maintain has failed, at ${minuteOf(lastRun.time)} on ${lastRun.controller}`,
+      next: ['run it, and see the cause: etcd-deploy maintain'],
+    })
+  return warnings.map((warning) => ({ ...warning, host: undefined, needsAttention: true }))
+}
+
+function minuteOf(time: string): string {
+  return `${time.slice(0, 16).replace('T', ' ')} UTC`
+}

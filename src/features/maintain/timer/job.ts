@@ -1,0 +1,104 @@
+import { createHash } from 'node:crypto'
+import { homedir } from 'node:os'
+import { dirname } from 'node:path'
+
+import { quoteIfNeeded } from '../../../base/quote.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { dayS, intervalText } from '../interval.ts'
+
+/** How a schedule starts `maintain`. */
+export interface Job {
+  cluster: string
+  inventory: string
+  directory: string
+  /** The words without options. */
+  words: string[]
+  /** It has no secrets, and no SSH agent, which ends with the user's session. */
+  environment: Record<string, string>
+}
+
+export function jobOf({ name, file }: Pick<Cluster, 'name' | 'file'>): Job {
+  const kept = ['PATH', 'XDG_CACHE_HOME', 'XDG_STATE_HOME'].flatMap((key) => {
+    const value = process.env[key]
+    return value === undefined ? [] : [[key, value] as const]
+  })
+  return {
+    cluster: name,
+    inventory: file,
+    directory: dirname(file),
+    words: [process.execPath, process.argv[1] ?? '', 'maintain', file],
+    environment: { HOME: homedir(), ...Object.fromEntries(kept) },
+  }
+}
+
+/** The mark by which a unit is recognised as that of this inventory. */
+export function markOf({ inventory }: Job): string {
+  return `# Written by etcd-deploy maintain --install for ${JSON.stringify(inventory)}\n`
+}
+
+export function serviceText(job: Job, options: readonly string[], secretsFile: string): string {
+  const words = [...job.words, ...options]
+  return `${markOf(job)}[Unit]
+Description=Maintain the etcd cluster ${job.cluster}
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+Type=oneshot
+ExecStart=${words.map((word, index) => unitWord(index === 0 ? word : word.replaceAll('$', '$$$$'))).join(' ')}
+WorkingDirectory=${withoutSpecifiers(job.directory)}
+Environment=${Object.entries(job.environment)
+    .map(([key, value]) => unitWord(`${key}=${value}`))
+    .join(' ')}
+EnvironmentFile=-${withoutSpecifiers(secretsFile)}
+UnsetEnvironment=SSH_AUTH_SOCK
+`
+}
+
+/** `Persistent` makes up for a run that was missed while the machine was off. */
+export function timerText(job: Job, everyS: number): string {
+  return `${markOf(job)}[Unit]
+Description=Maintain the etcd cluster ${job.cluster} every ${intervalText(everyS)}
+
+[Timer]
+OnCalendar=${calendarOf(job, everyS)}
+AccuracySec=1s
+Persistent=true
+
+[Install]
+WantedBy=timers.target
+`
+}
+
+/** Cron has no shorter interval than a minute. */
+export function cronLine(job: Job, wantedS: number): string {
+  const everyS = Math.max(60, wantedS)
+  const minute = minuteOf(job)
+  const hours = everyS === dayS ? nightHour : `*/${everyS / 3600}`
+  const times = everyS < 3600 ? `*/${everyS / 60} *` : `${minute} ${hours}`
+  const variables = Object.entries(job.environment).map(([key, value]) => `${key}=${quoteIfNeeded(value)}`)
+  const words = [...job.words, '--every', intervalText(everyS)].map(quoteIfNeeded)
+  const command = `cd ${quoteIfNeeded(job.directory)} && ${[...variables, ...words].join(' ')}`
+  return `${times} * * *  ${command.replaceAll('%', '\\%')}`
+}
+
+const nightHour = '03'
+
+function calendarOf(job: Job, everyS: number): string {
+  if (everyS < 60) return `*:*:0/${everyS}`
+  if (everyS < 3600) return `*:0/${everyS / 60}:00`
+  return `${everyS === dayS ? nightHour : `0/${everyS / 3600}`}:${minuteOf(job)}:00`
+}
+
+/** Clusters that share hosts or clients should not all restart members at the same moment. */
+function minuteOf({ cluster }: Job): number {
+  return createHash('sha256').update(cluster).digest().readUInt16BE() % 60
+}
+
+function unitWord(text: string): string {
+  return `"${withoutSpecifiers(text).replaceAll(/["\\]/g, '\\$&')}"`
+}
+
+function withoutSpecifiers(text: string): string {
+  return text.replaceAll('%', '%%')
+}

@@ -1,0 +1,81 @@
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+
+import { DeployError, DeployErrors, exitCode, type ErrorJson } from '../../../base/errors.ts'
+import { ownUser } from '../../../base/own-user.ts'
+import type { RunEvent } from '../../../engine/events.ts'
+import { writeFiles } from '../../../session/write-files.ts'
+import type { MaintainJson } from '../command.ts'
+import { serviceText, type Job } from './job.ts'
+import { runProgram, type Ended } from './programs.ts'
+import type { Units } from './systemd.ts'
+
+/** Runs `maintain --dry-run` as the schedule will: in systemd if `units` is given, without a terminal, an agent, or the user's variables. */
+export async function runTrial(job: Job, units: Units | undefined): Promise<MaintainJson> {
+  if (units !== undefined) return outcomeOf(await inSystemd(job, units), units)
+  const { username } = ownUser()
+  const env = { ...job.environment, LOGNAME: username, USER: username }
+  return outcomeOf(
+    await runProgram([...job.words, ...trialOptions], { cwd: job.directory, env, detached: true }),
+    units,
+  )
+}
+
+const trialOptions = ['--dry-run', '--json']
+
+/** Starts a temporary copy of the service. `systemd-run` would need a D-Bus of the user, which many servers lack. */
+async function inSystemd(job: Job, units: Units): Promise<Output> {
+  const name = `${units.name}-trial-${process.pid}.service`
+  const path = join(units.temporaryFolder, name)
+  const folder = await mkdtemp(join(units.runtime, 'etcd-deploy-trial-'))
+  const [out, err] = [join(folder, 'stdout'), join(folder, 'stderr')]
+  const text = serviceText(job, trialOptions, units.secretsFile)
+  const content = `${text}StandardOutput=file:${out}\nStandardError=file:${err}\n`
+  try {
+    await writeFiles([{ path, content, mode: 0o644 }])
+    const started = await runProgram(['systemctl', ...units.scope, 'start', name])
+    const [stdout = '', stderr = ''] = await Promise.all(
+      [out, err].map((file) => readFile(file, 'utf8').catch(() => '')),
+    )
+    return { stdout, stderr: `${stderr}${started.stderr}` }
+  } finally {
+    await runProgram(['systemctl', ...units.scope, 'reset-failed', name])
+    for (const each of [path, folder]) await rm(each, { recursive: true, force: true })
+  }
+}
+
+type Output = Omit<Ended, 'code'>
+
+/** Findings do not fail the trial: a cluster with problems needs its renewals too. */
+export function outcomeOf({ stdout, stderr }: Output, units: Pick<Units, 'secretsFile'> | undefined): MaintainJson {
+  const lines = stdout.split('\n').flatMap(parsed)
+  const error = lines.find((line) => line.type === 'error')?.error
+  const result = lines.find((line) => line.type === 'maintain')
+  if (error === undefined && result !== undefined) return result
+  const unknown: ErrorJson = {
+    code: 'failed',
+    message: 'the trial has ended without a result',
+    answered: stderr.trim(),
+    exitCode: exitCode.failed,
+  }
+  const variables = units === undefined ? '' : `, or write NAME=value into ${units.secretsFile} (mode 600)`
+  const advice = new DeployError({
+    code: 'maintain-trial-failed',
+    message: 'a schedule has no terminal, no SSH agent, and none of the variables of your shell',
+    next: [
+      `name an SSH key in ssh.key, and read each secret with { file: PATH }${variables}`,
+      'then run the same command again',
+    ],
+    exitCode: exitCode.refused,
+  })
+  const causes = (error?.problems ?? [error ?? unknown]).map((each) => new DeployError(each))
+  throw new DeployErrors('the trial run has failed, so nothing was installed', [...causes, advice])
+}
+
+function parsed(line: string): (RunEvent | MaintainJson)[] {
+  try {
+    return line.startsWith('{') ? [JSON.parse(line) as RunEvent | MaintainJson] : []
+  } catch {
+    return []
+  }
+}

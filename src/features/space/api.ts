@@ -1,0 +1,3 @@
+/** What other features may import from this one. */
+export { checkDefrag } from './checks.ts'
+export { canDefragment, defragmentUnused, mostlyUnused } from './unused.ts'

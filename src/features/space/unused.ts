@@ -1,0 +1,53 @@
+import type { EtcdStep } from '../../desired/state.ts'
+import type { Emit } from '../../engine/events.ts'
+import { failuresSurvived } from '../../etcd/quorum.ts'
+import { notableBytes } from '../../etcd/quota.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { activeAlarms } from '../../observe/active-alarms.ts'
+import { areAllHealthy } from '../../observe/all-healthy.ts'
+import { voters } from '../../observe/members.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import type { Session } from '../../session/session.ts'
+import { databasesOf } from './databases.ts'
+import { onRunning } from './run.ts'
+import { observeSettled } from './settle.ts'
+import { awaitStarting, defragment, defragsIn, type Finished } from './steps.ts'
+
+/** The members whose files are more than half free space, and by a notable amount. */
+export function mostlyUnused(observed: ObservedState): NodeName[] {
+  return databasesOf(observed)
+    .filter(({ sizeBytes, inUseBytes = sizeBytes, quotaBytes }) => {
+      const freeBytes = sizeBytes - inUseBytes
+      return freeBytes > inUseBytes && freeBytes >= notableBytes(quotaBytes)
+    })
+    .map(({ name }) => name)
+}
+
+/** Whether a member can leave for a defragmentation without a risk for the others. */
+export function canDefragment(cluster: Cluster, observed: ObservedState): boolean {
+  const isSound = areAllHealthy(cluster, observed) && activeAlarms(observed).length === 0
+  return isSound && failuresSurvived(voters(cluster, observed)) > 0
+}
+
+/** Defragments these members one at a time, for as long as `canDefragment` holds. It compacts nothing. */
+export async function defragmentUnused(whole: Session, names: readonly NodeName[]): Promise<void> {
+  const { cluster } = whole
+  const finished: Finished[number][] = []
+  const emit: Emit = (event) => {
+    if (event.type === 'change-end' && event.outcome === 'done') finished.push(event)
+    whole.emit(event)
+  }
+  const any = defragment(cluster, finished, names)
+  const step: EtcdStep = {
+    ...any,
+    next: (desired, observed) => (canDefragment(cluster, observed) ? any.next(desired, observed) : []),
+  }
+  const before = await observeSettled(whole)
+  const change = { may: 'restart', isCertain: true } as const
+  await onRunning(
+    { session: { ...whole, emit }, options: {}, before, change },
+    { 'members are defragmented': [awaitStarting, step] },
+  )
+  for (const name of names)
+    if (!defragsIn(finished).some((each) => each.name === name && each.way === 'stopped')) whole.restarted.delete(name)
+}

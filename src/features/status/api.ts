@@ -1,0 +1,4 @@
+/** What other features may import from this one. */
+export { currentStatus, type CurrentStatus } from './current.ts'
+export type { ClusterStatus } from './model.ts'
+export { problemLines } from './text/status-text.ts'

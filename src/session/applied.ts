@@ -1,0 +1,120 @@
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+
+import { isSameMember } from '../desired/recorded-members.ts'
+import type { Cluster, Machine, Node } from '../inventory/model.ts'
+import { isSamePlace } from '../pki/state.ts'
+import type { PkiStore } from '../pki/store.ts'
+import { writeFiles } from './write-files.ts'
+
+/** The keys of an inventory that describe the cluster. The others belong to the controller that reads it. */
+const keys = ['version', 'nodes', 'tls', 'paths', 'service', 'backup', 'auth', 'deliveries'] as const
+type Described = Pick<Cluster, (typeof keys)[number]>
+
+/** `applied.json` in `pki/`, so that it reaches other controllers together with the certificates that were issued for it. */
+interface AppliedFile {
+  v: 1
+  clusterId: string
+  cluster: Described
+  binaries: Cluster['binaries']
+}
+
+/** Records the inventory of a successful run. A run on only some of the members records nothing. */
+export async function recordApplied(store: PkiStore, whole: Cluster): Promise<void> {
+  const cluster = amongMembers(whole, store)
+  if (store.formed === undefined || !hasAllMembers(cluster, store)) return
+  const before = await readApplied(store)
+  if (before !== undefined && describeSame(before.cluster, cluster)) return
+  const { clusterId } = store.formed
+  const file: AppliedFile = { v: 1, clusterId, cluster: described(cluster), binaries: cluster.binaries }
+  await writeFiles([{ path: pathOf(store), content: `${JSON.stringify(file, undefined, 2)}\n`, mode: 0o600 }])
+}
+
+/**
+ * Returns the cluster as it was applied last, with the logins and secrets of the local inventory. Without a record, as after an earlier
+ * release, it is the local one without new nodes.
+ */
+export async function appliedCluster(
+  local: Cluster,
+  store: PkiStore | undefined,
+): Promise<{ cluster: Cluster; isRecorded: boolean }> {
+  const file = store && (await readApplied(store))
+  if (file === undefined) return { cluster: amongMembers(local, store), isRecorded: false }
+  const applied = withLocalAccess(file.cluster, local)
+  const rest = Object.entries(local).filter(([key]) => !keys.some((each) => each === key))
+  const chosen = keys.map((key) => [key, isSame(local[key], applied[key]) ? local[key] : applied[key]])
+  const cluster = Object.fromEntries([...rest, ...chosen.filter(([, value]) => value !== undefined)]) as Cluster
+  return {
+    cluster: cluster.version === local.version ? cluster : { ...cluster, binaries: file.binaries },
+    isRecorded: true,
+  }
+}
+
+/** Whether two inventories differ at most in how their controllers reach the hosts and find secrets. */
+export function describeSame(one: Described, other: Described): boolean {
+  return isSame(described(one), described(other))
+}
+
+/** Ignores a record that is damaged, or outdated because an earlier release has changed the members since. */
+async function readApplied(store: PkiStore): Promise<AppliedFile | undefined> {
+  try {
+    const file = JSON.parse(await readFile(pathOf(store), 'utf8')) as AppliedFile
+    const { nodes } = file.cluster
+    const fits = hasAllMembers(file.cluster, store) && nodes.length === (store.formed?.members ?? nodes).length
+    return file.v === 1 && file.clusterId === store.formed?.clusterId && fits ? file : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function amongMembers(cluster: Cluster, store: PkiStore | undefined): Cluster {
+  const members = store?.formed?.members ?? []
+  const nodes = cluster.nodes.filter((node) => members.some((member) => isSameMember(node, member)))
+  return nodes.length === 0 ? cluster : { ...cluster, nodes }
+}
+
+function hasAllMembers({ nodes }: Described, store: PkiStore): boolean {
+  const members = store.formed?.members ?? []
+  return members.every((member) => nodes.some((node) => node.name === member.name && isSamePlace(node, member)))
+}
+
+function withLocalAccess(applied: Described, local: Cluster): Described {
+  const { nodes, deliveries, auth } = applied
+  const machines = [...local.nodes, ...(local.deliveries ?? []).map(({ machine }) => machine)]
+  const access = <M extends Machine>(machine: M, own: Machine | undefined): M =>
+    own === undefined ? machine : { ...machine, ssh: own.ssh, timeouts: own.timeouts }
+  // A node whose address was edited may name another host.
+  const ownNode = (node: Node): Node | undefined => local.nodes.find((each) => isSamePlace(each, node))
+  const members = nodes.map((node) => access(node, ownNode(node)))
+  const ownMachine = ({ name }: Machine): Machine | undefined =>
+    [...members, ...machines].find((each) => each.name === name)
+  const root = auth?.root && local.auth?.root
+  return {
+    ...applied,
+    nodes: members,
+    ...(auth && root && { auth: { ...auth, root } }),
+    ...(deliveries && {
+      deliveries: deliveries.map((each) => ({ ...each, machine: access(each.machine, ownMachine(each.machine)) })),
+    }),
+  }
+}
+
+function described(cluster: Described): Described {
+  return Object.fromEntries(keys.map((key) => [key, cluster[key]])) as Described
+}
+
+function isSame(one: unknown, other: unknown): boolean {
+  const [first, second] = [one, other].map((value) => JSON.parse(JSON.stringify([value], withoutAccess)) as unknown)
+  return isDeepStrictEqual(first, second)
+}
+
+function withoutAccess(_: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  if ('from' in value && typeof value.from === 'string') return 'a secret'
+  return 'ssh' in value && 'timeouts' in value ? { ...value, ssh: undefined, timeouts: undefined } : value
+}
+
+function pathOf({ folder }: PkiStore): string {
+  return join(folder, 'applied.json')
+}
