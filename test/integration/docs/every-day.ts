@@ -143,7 +143,7 @@ export async function beginWithReadme(site: Site): Promise<void> {
 }
 
 /** Puts etcd's programs on the PATH of the reader. */
-export async function installEtcd({ inventory: { binaries } }: Site, { bin }: Reader): Promise<void> {
+async function installEtcd({ inventory: { binaries } }: Site, { bin }: Reader): Promise<void> {
   await mustRun('tar', ['-C', bin, '--strip-components=1', '-xzf', (binaries as { file: string }).file])
 }
 

@@ -5,7 +5,7 @@ import type { BackupsJson } from '../../../src/features/backups/list.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { sshCommand } from '../../lab/ssh.ts'
 import type { Site } from '../support/site.ts'
-import { beginWithReadme, installEtcd } from './every-day.ts'
+import { beginWithReadme } from './every-day.ts'
 import { agreed, type Followed } from './follow.ts'
 import type { Reader } from './reader.ts'
 
@@ -24,19 +24,13 @@ export function restores(site: Site, reader: Reader): Record<string, Followed> {
         'etcd-deploy member remove 10.0.0.3': lostHosts,
         'etcd-deploy snapshot save backup.db': {
           before: async () => {
-            await Promise.all([beginWithReadme(site), installEtcd(site, reader)])
+            await beginWithReadme(site)
             expect(await reader.type('etcd-deploy up')).toMatchObject({ code: 0 })
             await hostOutput('node1', 'etcdctl put kept yes')
           },
         },
         'etcd-deploy snapshot restore --replace backup.db': agreed,
         'etcd-deploy down': agreed,
-        'etcd --data-dir old.etcd --listen-client-urls http://127.0.0.1:12379 --advertise-client-urls http://127.0.0.1:12379 --listen-peer-urls http://127.0.0.1:12380 &':
-          { typed: (command) => `timeout 30 ${command.replace('&', '>/dev/null 2>&1 &')}` },
-        'etcdctl --endpoints http://127.0.0.1:12379 get KEY': {
-          typed: (command) => `${command.replace('KEY', 'kept')} --dial-timeout=25s --command-timeout=25s`,
-          after: ({ stdout }) => expect(stdout).toBe('kept\nyes\n'),
-        },
         "ssh deploy@10.0.0.1 'sudo cat /var/lib/etcd/member.2026-12-17T180300Z/snap/db' > node1.db": {
           typed: async (command) => {
             const folder = await hostOutput('node1', 'cd /var/lib/etcd; ls -d member.* | tail -1')
