@@ -62,13 +62,14 @@ export class Grpc {
       else stream.end(request)
       const giveUp = (): void => void stream.destroy(new Error(`no answer within ${silenceMs / 1000} s`))
       let timer = setTimeout(giveUp, silenceMs)
-      const frames = new Frames()
+      const frames = new Frames((sizeBytes) => {
+        if (sizeBytes > (call.mostBytes ?? mostBytes))
+          throw this.failure(call, 'answer-too-large', `${sizeBytes} bytes`)
+      })
       try {
         for await (const chunk of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
           clearTimeout(timer)
           for (const frame of frames.add(chunk)) yield new Message(frame)
-          if (frames.awaitedBytes > (call.mostBytes ?? mostBytes))
-            throw this.failure(call, 'answer-too-large', `${frames.awaitedBytes} bytes`)
           timer = setTimeout(giveUp, silenceMs)
         }
       } finally {
@@ -119,27 +120,29 @@ function framed(message: Buffer): Buffer {
   return Buffer.concat([head, message])
 }
 
-/** Splits a stream into messages, wherever its chunks end. */
+/** Splits a stream into messages, wherever its chunks end. It copies each byte once, as a message of a watch can be very large. */
 class Frames {
-  /** The size that the next message has, as far as it is known. */
-  awaitedBytes = headBytes
-  #chunks: Buffer[] = []
-  #sizeBytes = 0
+  readonly #checkSize: (sizeBytes: number) => void
+  #part = Buffer.alloc(headBytes)
+  #isHead = true
+  #filled = 0
 
-  add(chunk: Buffer): Buffer[] {
-    this.#chunks.push(chunk)
-    this.#sizeBytes += chunk.length
-    if (this.#sizeBytes < this.awaitedBytes) return []
-    const frames: Buffer[] = []
-    let rest = Buffer.concat(this.#chunks)
-    for (;;) {
-      this.awaitedBytes = headBytes + (rest.length < headBytes ? 0 : rest.readUInt32BE(1))
-      if (rest.length < this.awaitedBytes) break
-      frames.push(rest.subarray(headBytes, this.awaitedBytes))
-      rest = rest.subarray(this.awaitedBytes)
+  constructor(checkSize: (sizeBytes: number) => void) {
+    this.#checkSize = checkSize
+  }
+
+  *add(chunk: Buffer): Generator<Buffer> {
+    for (let at = 0; ;) {
+      const copied = chunk.copy(this.#part, this.#filled, at)
+      at += copied
+      this.#filled += copied
+      if (this.#filled < this.#part.length) return
+      if (!this.#isHead) yield this.#part
+      const sizeBytes = this.#isHead ? this.#part.readUInt32BE(1) : headBytes
+      this.#checkSize(sizeBytes)
+      this.#part = Buffer.allocUnsafe(sizeBytes)
+      this.#isHead = !this.#isHead
+      this.#filled = 0
     }
-    this.#chunks = [rest]
-    this.#sizeBytes = rest.length
-    return frames
   }
 }

@@ -31,9 +31,14 @@ export function changesIn(events: readonly KeyEvent[]): Change[] {
  * clients. Only bursts of many keys are joined. Both lists are in the order of the revisions.
  */
 export function withBursts(changes: readonly Change[], prefixBytes: number): Change[] {
-  const groups = Map.groupBy(changes, ({ kind, count, common }) =>
-    [kind, count >= largeKeys, topicOf(common, prefixBytes)].join(' '),
-  )
+  const larges = new Map<string, number>()
+  const groups = Map.groupBy(changes, ({ kind, count, common }) => {
+    const [topic, isDeletion, isLarge] = [topicOf(common, prefixBytes), kind === 'deleted', count >= largeKeys]
+    // A large deletion ends a burst of writes, and the other way round.
+    const [own, opposite] = [`${isDeletion} ${topic}`, `${!isDeletion} ${topic}`]
+    if (isLarge) larges.set(own, (larges.get(own) ?? 0) + 1)
+    return [kind, isLarge, larges.get(opposite), topic].join(' ')
+  })
   return [...groups.values()]
     .flatMap((group) => splitAtGaps(group, mostGap))
     .flatMap((run) => splitOffStrays(run))

@@ -87,7 +87,7 @@ async function confirmed({ session, member, options }: Run, plan: Plan): Promise
   const { origin } = file.header
   const lines = [...preview.lines(), ...leftOutLines(leftOut)]
   if (preview.count === 0) {
-    if (!isResumed) emit({ type: 'note', message: `no key is to be restored to ${origin}`, lines })
+    if (!isResumed) emit({ type: 'note', message: `nothing to write, compared with ${origin}`, lines })
     return isResumed
   }
   if (isResumed) lines.push(`  to give it up instead: etcd-deploy keys restore --abort${namedInventory(options)}`)

@@ -98,7 +98,7 @@ export class UndoFile {
     let index = -1
     for await (const line of this.#lines()) {
       if (index++ === -1) continue
-      if (line === `{"steps":${index - 1}}`) return
+      if (line.trimEnd() === `{"steps":${index - 1}}`) return
       const { data } = stepSchema.safeParse(parsed(line))
       if (data === undefined) break
       const [key, guard, before, after] = data

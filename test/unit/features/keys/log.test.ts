@@ -36,6 +36,15 @@ test('the deletion of a range stays apart from other deletions', () => {
   ])
 })
 
+test('a large deletion divides the writes before and after it', () => {
+  const writes = (first: number): KeyEvent[] => many(20, (index) => event(first + index, 'put', `/a/${index}`, 1))
+  expect(rows([...writes(2), ...many(20, (index) => event(22, 'delete', `/a/${index}`)), ...writes(23)], 5)).toEqual([
+    '2-21 created 20 /a/',
+    '22-22 deleted 20 /a/',
+    '23-42 created 20 /a/',
+  ])
+})
+
 test('a large deletion is listed before larger changes of other kinds', () => {
   const events = [
     ...many(10, (index) => event(2, 'delete', `a${index}`)),
