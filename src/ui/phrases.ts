@@ -7,6 +7,7 @@ export function asksForChanges(command: string): boolean {
     'status',
     'plan',
     'history',
+    'maintain --dry-run',
     'space',
     'snapshot save',
     'check',

@@ -46,7 +46,8 @@ async function withApplied(options: MaintainOptions): Promise<{ code: ExitCode; 
     return { ...(await appliedCluster(cluster, await state.openPki())).cluster, isMaintained: true }
   }
   const silentUnlessChanging = (options.dryRun ?? options.json ?? options.verbose) !== true
-  const about = { command: 'maintain', silentUnlessChanging, isUnattended: true, adapt } as const
+  const command = options.dryRun === true ? 'maintain --dry-run' : 'maintain'
+  const about = { command, silentUnlessChanging, isUnattended: true, adapt } as const
   const code = await withSession(about, options, async (session) => {
     const store = await formedStore(session)
     const { cluster, isRecorded } = await appliedCluster(local, store)

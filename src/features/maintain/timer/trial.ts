@@ -8,7 +8,7 @@ import { writeFiles } from '../../../session/write-files.ts'
 import type { MaintainJson } from '../command.ts'
 import { serviceText, type Job } from './job.ts'
 import { runProgram, type Ended } from './programs.ts'
-import type { Units } from './systemd.ts'
+import { systemctl, type Units } from './systemd.ts'
 
 /** Runs `maintain --dry-run` as the schedule will: in systemd if `units` is given, without a terminal, an agent, or the user's variables. */
 export async function runTrial(job: Job, units: Units | undefined): Promise<MaintainJson> {
@@ -33,6 +33,7 @@ async function inSystemd(job: Job, units: Units): Promise<Output> {
   const content = `${text}StandardOutput=file:${out}\nStandardError=file:${err}\n`
   try {
     await writeFiles([{ path, content, mode: 0o644 }])
+    await systemctl(units, 'daemon-reload')
     const started = await runProgram(['systemctl', ...units.scope, 'start', name])
     const [stdout = '', stderr = ''] = await Promise.all(
       [out, err].map((file) => readFile(file, 'utf8').catch(() => '')),
