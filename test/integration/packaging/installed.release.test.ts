@@ -1,15 +1,17 @@
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import manifest from '../../../package.json' with { type: 'json' }
 import type { Architecture } from '../../../packaging/architectures.ts'
 import { writeTree } from '../../../packaging/tree.ts'
 import { programNow } from '../../gate/where-run.ts'
 import { docker } from '../../lab/docker.ts'
 import { hostOutput, labHost, labReset, onHost, stateFiles } from '../../lab/lab.ts'
-import { mustRun } from '../../lab/process.ts'
+import { mustRun, run } from '../../lab/process.ts'
 import { unpackedPackages } from '../../lab/releases/unpacked.ts'
-import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { newSite, tarballOf } from '../support/site.ts'
 
 /** The controller is a host without Node.js, on which the user may not write to the installation. */
 const controller = 'node2'
@@ -34,9 +36,7 @@ export default defineInventory({
 
 beforeAll(async () => {
   await labReset([controller])
-  const { ready } = await prepareReleases()
-  const tarball = ready.find((each) => each.version === version)?.tarball ?? ''
-  await copyTo(tarball, '/srv/etcd.tar.gz')
+  await copyTo(await tarballOf(version), '/srv/etcd.tar.gz')
   await hostOutput(controller, 'cat >/srv/known_hosts', readFileSync(stateFiles.knownHosts, 'utf8'))
   await hostOutput(controller, 'cat >/srv/key && chmod 600 /srv/key', readFileSync(stateFiles.key, 'utf8'))
   await hostOutput(controller, 'cat >/srv/address', member.address)
@@ -54,11 +54,29 @@ async function expectUp(program: string): Promise<void> {
   await labReset(['node1'])
   await hostOutput(controller, 'rm -rf /srv/site && mkdir /srv/site && cat >/srv/site/inventory.ts', inventory)
   await hostOutput(controller, 'chown -R deploy: /srv/site /srv/key')
-  const run = (args: string) => onHost(controller, `cd /srv/site && runuser -u deploy -- ${program} ${args} 2>&1`)
-  const created = await run('up --yes')
+  const type = (args: string) => onHost(controller, `cd /srv/site && runuser -u deploy -- ${program} ${args} 2>&1`)
+  const created = await type('up --yes')
   expect(created.code, created.stdout).toBe(0)
-  const again = await run('status')
+  const again = await type('status')
   expect(again.code, again.stdout).toBe(0)
+}
+
+/** Creates a cluster from this machine with a program that npm has installed. No package is near the inventory. */
+async function expectUpHere(program: string): Promise<void> {
+  await labReset(['node1'])
+  const site = await newSite({ nodes: ['node1'] })
+  try {
+    const type = (...args: string[]) => run(program, args, { cwd: site.folder, env: site.env })
+    expect((await type('--version')).stdout).toBe(`${manifest.version}\n`)
+    const created = await type('up', '--yes')
+    expect(created.code, created.stderr).toBe(0)
+    expect(created.stderr).not.toContain('missing')
+    expect(created.stderr.split('\n').length, created.stderr).toBeLessThan(25)
+    const again = await type('status')
+    expect(again.code, again.stdout + again.stderr).toBe(0)
+  } finally {
+    site.remove()
+  }
 }
 
 /** Returns a file that `npm run package` has written from the present program. */
@@ -81,6 +99,30 @@ test('the directory tree of all packages runs from any place', async ({ skip }) 
   await expectUp("'/opt/any place/bin/etcd-deploy'")
 })
 
+test('the npm package installs the command and its man page', async ({ skip }) => {
+  const file = await builtPackage('*.tgz')
+  if (file === undefined) return skip(unbuilt)
+  const prefix = join(folder, 'global')
+  await mustRun('npm', ['install', '--global', '--offline', '--prefix', prefix, file], { cwd: folder })
+  expect(readFileSync(join(prefix, 'share/man/man1/etcd-deploy.1'), 'utf8')).toContain(manifest.version)
+  await expectUpHere(join(prefix, 'bin/etcd-deploy'))
+})
+
+test('npm builds and installs the last commit from a Git URL', { timeout: 600_000 }, async () => {
+  const project = join(folder, 'project')
+  mkdirSync(project)
+  writeFileSync(join(project, 'package.json'), '{}')
+  const commit = (await mustRun('git', ['rev-parse', 'HEAD'], { cwd: repository })).trim()
+  // The build must not find the tools of this clone.
+  const PATH = (process.env['PATH'] ?? '')
+    .split(':')
+    .filter((each) => !each.includes('node_modules'))
+    .join(':')
+  const url = `git+${pathToFileURL(repository).href}#${commit}`
+  await mustRun('npm', ['install', '--prefer-offline', url], { cwd: project, env: { PATH } })
+  await expectUpHere(join(project, 'node_modules/.bin/etcd-deploy'))
+})
+
 test('the tar.gz runs where it was unpacked', async ({ skip }) => {
   const file = await builtPackage(`*-linux-${architecture}.tar.gz`)
   if (file === undefined) return skip(unbuilt)
@@ -94,6 +136,7 @@ test('the .deb installs the command', async ({ skip }) => {
   if (file === undefined) return skip(unbuilt)
   await copyTo(file, '/opt/etcd-deploy.deb')
   await hostOutput(controller, 'dpkg -i /opt/etcd-deploy.deb')
+  expect(await hostOutput(controller, 'dpkg -L etcd-deploy')).toContain('/usr/share/man/man1/etcd-deploy-up.1.gz')
   await expectUp('etcd-deploy')
   await hostOutput(controller, 'dpkg -r etcd-deploy && ! test -e /usr/lib/etcd-deploy')
 })
