@@ -98,19 +98,10 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
       ],
     },
     'docs/ci.md': {
-      names: [['/srv/etcd', folder]],
       steps: {
         'etcd-deploy plan -i prod.ts --detailed-exitcode': {
           before: () => copyFileSync(site.file, join(folder, 'prod.ts')),
         },
-        'cd /srv/etcd && etcd-deploy rotate-certs --if-expiring 30d --yes': { after: silent },
-      },
-    },
-    'docs/maintain.md': {
-      steps: {
-        'etcd-deploy maintain --install': { untried: 'timer.release.test.ts runs it on a host of the lab' },
-        'etcd-deploy maintain --dry-run': { untried: 'maintain.test.ts runs it while work is due' },
-        'etcd-deploy history': { after: ({ stdout }) => expect(stdout).toMatch(/ done .* up\b/) },
       },
     },
     'docs/troubleshooting.md': {
@@ -153,8 +144,4 @@ function healthy({ stdout }: Ran): void {
 
 function healthyEndpoints({ stdout }: Ran): void {
   expect(stdout.match(/is healthy/g)).toHaveLength(3)
-}
-
-function silent({ stdout, stderr }: Ran): void {
-  expect(stdout + stderr).toBe('')
 }

@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs'
+import { existsSync, globSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { expect, test } from 'vitest'
-import { anchorsOf, linksOf, pages, root } from '../../docs/pages.ts'
+import { anchorsOf, linksOf, pages, read, root } from '../../docs/pages.ts'
 
 const all = [...pages, 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md']
 
@@ -13,6 +13,17 @@ test.each(all)('%s: every link leads to an existing file and heading', (page) =>
 test('another page links to every page', () => {
   const targets = all.flatMap((page) => linksOf(page).map(({ text }) => pathOf(page, text)))
   expect(pages.filter((page) => page !== 'README.md' && !targets.includes(page))).toEqual([])
+})
+
+test('each page and heading that the program names exists', () => {
+  const source = globSync('src/**/*.{ts,sh}', { cwd: root }).map(read).join('\n')
+  const links = source.match(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g) ?? []
+  expect(links).toContain('docs/adopt.md#kubeadm')
+  expect(links.flatMap((text) => brokenLink({ page: 'README.md', line: 0, text }) ?? [])).toEqual([])
+  const quoted = [...source.matchAll(/"([^"\n]+)" in (docs\/[\w-]+\.md)/g)]
+  expect(quoted).not.toEqual([])
+  for (const { 1: heading = '', 2: page = '' } of quoted)
+    expect(read(page).replaceAll('`', '')).toContain(`# ${heading}`)
 })
 
 function brokenLink({ page, line, text }: ReturnType<typeof linksOf>[number]): string | undefined {
