@@ -1,5 +1,15 @@
 import { createHash } from 'node:crypto'
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -41,11 +51,14 @@ async function packAll(architecture: Architecture, time: string): Promise<void> 
   const tree = join(work, name)
   console.log(`${architecture}: tar.gz`)
   await writeTree(tree, { architecture, npmPackage, node: await downloadNode(architecture, work) })
+  // man looks beside each directory of the PATH. Only the archive needs this link.
+  symlinkSync('dist/man', join(tree, 'man'))
   // The umask of this user may close files to all others.
   await mustRun('chmod', ['-R', 'u=rwX,go=rX', tree])
   await mustRun('find', [tree, '-exec', 'touch', '-h', '-d', `@${time}`, '{}', '+'])
   const sameForAll = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner']
   await mustRun('tar', [...sameForAll, '-I', 'gzip -n', '-cf', join(packages, `${name}.tar.gz`), '-C', work, name])
+  unlinkSync(join(tree, 'man'))
   for (const format of ['deb', 'rpm'] as const) {
     console.log(`${architecture}: ${format}`)
     await packForSystem(format, { tree, architecture, about, time: Number(time), folder: packages })

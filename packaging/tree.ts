@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { mustRun } from '../test/lab/process.ts'
@@ -24,8 +24,6 @@ export async function writeTree(target: string, { architecture, npmPackage, node
   for (const file of ['bin/node', 'LICENSE']) cpSync(join(node, file), join(target, 'node', file))
   for (const name of typePackages)
     cpSync(join(repository, 'node_modules', name), join(target, 'node_modules', name), { recursive: true })
-  // man looks beside each directory of the PATH.
-  symlinkSync('dist/man', join(target, 'man'))
   writeLauncher(target, architecture)
 }
 
