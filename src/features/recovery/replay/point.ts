@@ -1,9 +1,10 @@
 import { refusedError, type DeployError } from '../../../base/errors.ts'
 import { markBefore, markText, timeText, type Moment } from '../../../etcd/moment.ts'
 import type { Session } from '../../../session/session.ts'
-import { countText, secondsText } from '../../../ui/units.ts'
+import { bytesText, countText, secondsText } from '../../../ui/units.ts'
 import { markOfBackup, spansText, type BackupJson } from '../../backups/api.ts'
 import { reachFrom, replaySeconds, restorableSpans, saveJournal, timeOfEnd, type Journal } from '../../journal/api.ts'
+import { isLarge } from '../on-hosts/stays-on-hosts.ts'
 import { chooseBackup, newestOf, type BackupChoice } from '../snapshot/newest-backup.ts'
 import type { Archive } from './archive.ts'
 
@@ -76,7 +77,8 @@ export async function allAfter({ emit }: Session, archive: Archive, backup: Back
 export function reportReplay({ emit }: Session, backup: BackupJson, replay: Replayed, isOffered: boolean): void {
   const { journal, revision, timeMs } = replay
   const added = `${countText(revision - backup.revision, 'revision')} to ${backup.name}, up to revision ${revision}`
-  const takes = secondsText(1000 * replaySeconds(journal, backup, revision))
+  const transfer = isLarge(backup) ? `, and the time for ${bytesText(backup.sizeBytes)} to pass the controller` : ''
+  const takes = `${secondsText(1000 * replaySeconds(journal, backup, revision))}${transfer}`
   const offer = isOffered ? '; to leave it out, add --no-journal' : ''
   const time = timeMs === undefined ? '' : ` (${timeText(timeMs)})`
   emit({ type: 'note', message: `the journal adds ${added}${time}; its replay takes about ${takes}${offer}` })

@@ -15,7 +15,7 @@ import type { Archive } from './archive.ts'
 import type { Point, Replayed } from './point.ts'
 
 /** Makes a snapshot of a backup and its journal. It stays in the directory for snapshots, as a resumed restore needs it. */
-export async function replayed(
+async function replayed(
   session: Session,
   { archive, backup }: Point,
   replay: Replayed,

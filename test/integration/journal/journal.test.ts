@@ -1,0 +1,152 @@
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { BackupsJson } from '../../../src/features/backups/list.ts'
+import type { ClusterStatus } from '../../../src/features/status/model.ts'
+import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { putKeys, runUnit, warningsOf } from '../support/backups.ts'
+import { hideHosts, ownEtcdctl } from '../support/lost-hosts.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const backup = { every: '6h', test: '7d', journal: '1m', copyWith: ['cp', '{file}', '/mnt/{name}'] }
+const long = { timeout: 400_000 }
+let site: Site
+let beforeMistake: string
+
+beforeAll(async () => {
+  site = await newCluster(hosts, { backup })
+  await stopTimers(hosts, 'etcd-backup.timer')
+})
+afterAll(() => site.remove())
+
+test('the timer saves and copies the journal, and status and backup list show it', long, async () => {
+  await expect
+    .poll(() => hostOutput('node1', 'ls /var/backups/etcd/*/journal || :'), { timeout: 60_000, interval: 1000 })
+    .toContain('.journal.gz')
+  await stopTimers(hosts)
+  await saveOn('node2')
+  await hostOutput('node1', putKeys(1, 100))
+  await expectDone(site.run(['backup now', '--on', 'node1']))
+  await hostOutput(
+    'node1',
+    `${putKeys(101, 120)}; etcdctl put leased v --lease=$(etcdctl lease grant 3000 | cut -d ' ' -f 2)`,
+  )
+  await saveOn('node1')
+  await saveOn('node2')
+  beforeMistake = new Date().toISOString()
+  await hostOutput('node1', 'etcdctl del /keys/ --prefix; etcdctl put later v')
+  // This saves the journal before it compacts.
+  await expectDone(site.run(['space', '--reclaim', '--yes']))
+
+  expect(await status()).toMatchObject({
+    exitCode: 0,
+    journal: { revision: 6, lags: false, copyLags: false, gap: null },
+  })
+  const { spans } = JSON.parse((await site.run('backup list')).stdout) as BackupsJson
+  expect(spans).toMatchObject([{ fromRevision: 2, toRevision: 6 }])
+  expect(await hostOutput('node1', 'ls /mnt | sed "s/.*[.]//" | sort | uniq -c')).toMatch(/1 db\n +2 gz\n +1 info/)
+})
+
+test('the tests prove the journal, and find a damaged segment', long, async () => {
+  await expectDone(site.run(['backup now', '--on', 'node2']))
+  expect(await notes(['snapshot test', '--at', beforeMistake])).toMatch(
+    /adds 2 revisions[^]*121 keys, revision 4; compared all keys[^]*at revision 6, .* has the same keys, values and revisions/,
+  )
+  expect(problemsOf(await site.run(['snapshot test', '--revision', '99']))).toMatchObject([
+    { code: 'moment-not-restorable' },
+  ])
+
+  await hostOutput('node1', 'for file in /var/backups/etcd/*/journal/*.gz; do echo >>$file; done')
+  expect(await runUnit('node1', 'etcd-backup-test')).toMatchObject({
+    result: 'exit-code',
+    journal: expect.stringContaining('do not match their checksums'),
+  })
+})
+
+test('a gap starts one backup, and status reports the next one', long, async () => {
+  // The history after its backup is compacted.
+  expect(await saveOn('node1')).toContain('so it starts a new backup')
+  await expect
+    .poll(() => hostOutput('node1', 'ls /var/backups/etcd/*/*.db | wc -l; systemctl is-active etcd-backup || :'), {
+      timeout: 60_000,
+      interval: 1000,
+    })
+    .toBe('2\ninactive\n')
+  await hostOutput('node1', 'etcdctl put later 7; etcdctl put later 8; etcdctl compact 8')
+  expect(await saveOn('node1')).toMatch(/^(?![^]*new backup)[^]*revisions 7 to 8 were compacted/)
+  expect(await status()).toMatchObject({ exitCode: 4, journal: { gap: { from: 7, to: 8 } } })
+})
+
+test('--replace goes back to the time before the mistake, with the journal of another host', long, async () => {
+  const said = await notes(['snapshot restore', '--replace', '--at', beforeMistake, '--yes'])
+  await stopTimers(hosts)
+  expect(said).toMatch(/up to revision 4, and continues from revision 10000000\d\d/)
+  expect(await keys()).toHaveLength(121)
+  const lease = /"Lease" : (\d+)/.exec(await hostOutput('node1', 'etcdctl get leased -w fields'))?.[1] ?? '0'
+  expect(await hostOutput('node1', `etcdctl lease timetolive ${BigInt(lease).toString(16)}`)).toContain('TTL(3000s)')
+})
+
+test('recover uses the journal if it is newer than the survivor', long, async () => {
+  await expectDone(site.run(['backup now', '--on', 'node1']))
+  await hostOutput('node1', 'systemctl stop etcd')
+  await expect.poll(() => hostOutput('node2', `${ownEtcdctl} del /keys/ --prefix`), { timeout: 30_000 }).toMatch(/^\d+/)
+  await saveOn('node1')
+  await Promise.all(hosts.slice(1).map((host) => hostOutput(host, 'systemctl stop etcd')))
+  await hideHosts(hosts.slice(1))
+  expect(await notes(['recover', '--gone', 'node2,node3', '--yes'])).toMatch(
+    /adds 1 revision .*replay takes about .*--no-journal[^]*source: backup .* with the journal/,
+  )
+  await stopTimers(['node1'])
+  expect(await keys()).toEqual(['leased'])
+})
+
+test('after the loss of all hosts, the copies restore everything but the last interval', long, async () => {
+  await expectDone(site.run('backup now'))
+  for (const key of ['first', 'second']) {
+    await hostOutput('node1', `etcdctl put ${key} v`)
+    await saveOn('node1')
+  }
+  await hostOutput('node1', 'etcdctl put unsaved v')
+  const copies = join(site.folder, 'copies')
+  mkdirSync(copies)
+  execFileSync('tar', ['-xzC', copies], {
+    input: Buffer.from(await hostOutput('node1', 'tar -czC /mnt . | base64'), 'base64'),
+  })
+  // The loss has cut off the copy of a further backup.
+  writeFileSync(join(copies, 'test-2099-01-01T00-00-00Z-node1.db'), 'cut off')
+  await labReset(['node1'])
+
+  const run = await site.run(['recover', '--from', copies, '--yes'])
+  expect(run.code, eventText(run)).toBe(0)
+  expect(warningsOf(run)).toContain('has no description')
+  expect(await keys()).toEqual(['first', 'leased', 'second'])
+})
+
+function stopTimers(on: readonly NodeName[], timers = 'etcd-backup.timer etcd-backup-journal.timer'): Promise<unknown> {
+  const waits = 'while [ "$(systemctl is-active etcd-backup-journal)" = activating ]; do sleep 0.2; done'
+  return Promise.all(on.map((host) => hostOutput(host, `systemctl stop ${timers}; ${waits}`)))
+}
+
+async function saveOn(host: NodeName): Promise<string> {
+  const { result, journal } = await runUnit(host, 'etcd-backup-journal')
+  expect(result, journal).toBe('success')
+  return journal
+}
+
+async function status(): Promise<ClusterStatus> {
+  return JSON.parse((await site.run('status')).stdout) as ClusterStatus
+}
+
+async function notes(command: string[]): Promise<string> {
+  const run = await site.run(command, { timeoutMs: 300_000 })
+  expect(run.code, eventText(run)).toBe(0)
+  return notesOf(run)
+}
+
+async function keys(): Promise<string[]> {
+  return (await hostOutput('node1', "etcdctl get '' --prefix --keys-only")).split('\n').filter((line) => line !== '')
+}
