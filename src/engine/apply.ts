@@ -20,6 +20,8 @@ let lastId = 0
 
 /** Applies a wave to all hosts in parallel, with one command per host. A failed change stops the later changes of its host only. */
 export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: number): Promise<Applied> {
+  // Its failure is none of a host.
+  if (applier.fence?.keeper !== undefined) await applier.fence.keeper.beforeChange()
   const numbered = wave.map((change) => ({ change, id: `c${++lastId}` }))
   applier.emit({
     type: 'wave',

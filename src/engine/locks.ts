@@ -47,8 +47,10 @@ export async function takeLocks(
   const release = async (): Promise<void> => {
     await Promise.allSettled([...held.values()].map((lock) => lock.release()))
   }
+  const { keeper } = fence
+  const ofKeeper = keeper === undefined ? [] : [{ name: 'keeper', script: keeper.probe }]
   const take = async (name: string): Promise<Refused[]> => {
-    const probes = collectProbes(options.probes(name))
+    const probes = collectProbes([...ofKeeper, ...options.probes(name)])
     const lock = await hostOf(connections, name).lock(fence, probes.blocks, {
       what: 'take the lock',
       signal: options.signal,
@@ -68,6 +70,7 @@ export async function takeLocks(
     }
     const [other] = refused
     if (other !== undefined) throw heldByOther(other, fence)
+    await keeper?.taken(new Map([...held].map(([name, { result }]) => [name, result.blocks[0]?.stdout ?? ''])))
     lost.signal.throwIfAborted()
   } catch (error) {
     await release()
@@ -78,6 +81,7 @@ export async function takeLocks(
     readings,
     lost: lost.signal,
     release: async () => {
+      await keeper?.beforeRelease()
       await release()
       if (names.length > 0) options.emit({ type: 'lock-released', hosts: names })
     },

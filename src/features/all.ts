@@ -16,6 +16,7 @@ import { members } from './members/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { recovery } from './recovery/feature.ts'
 import { space } from './space/feature.ts'
+import { state } from './state/feature.ts'
 import { status } from './status/feature.ts'
 import { upgrade } from './upgrade/feature.ts'
 
@@ -33,6 +34,7 @@ export const allFeatures: readonly Feature[] = [
   journal,
   recovery,
   keys,
+  state,
   space,
   check,
   monitoring,

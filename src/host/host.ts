@@ -129,6 +129,7 @@ export interface Fence {
   /** Describes the holder to other users, such as `ana@laptop, up, since 12:04`. */
   holder: string
   log?: LockLog | undefined
+  keeper?: LockKeeper
 }
 
 /** A file on each host, to which the process that holds the lock appends lines. This costs no round trip, and never fails a run. */
@@ -138,6 +139,18 @@ export interface LockLog {
   open(host: string, append: (line: string) => void): (isHeld: boolean) => void
   /** Called before each script that runs under the lock. */
   onChange(): void
+}
+
+/** Work that accompanies the locks of a run, such as storing the shared state. */
+export interface LockKeeper {
+  /** Runs on each host in the command that takes its lock. It must not fail. */
+  probe: Script
+  /** Receives the output of the probe by host, when the run has all locks. If it throws, they are released. */
+  taken(probed: ReadonlyMap<string, string>): Promise<void>
+  /** Runs before each script with this fence. */
+  beforeChange(): Promise<void>
+  /** Never throws. */
+  beforeRelease(): Promise<void>
 }
 
 export type LockOptions = Pick<RunOptions, 'what' | 'signal' | 'timeoutMs'>

@@ -61,7 +61,10 @@ export function shellHost(
     target: shell.target,
     hostKeys,
     cost: shell.cost,
-    run: (blocks, options) => explained(runBlocks(shell, blocks, options)),
+    async run(blocks, options) {
+      if (options.fence?.keeper !== undefined) await options.fence.keeper.beforeChange()
+      return explained(runBlocks(shell, blocks, options))
+    },
     stream: (words, options) => explained(streamCommand(shell, words, options)),
     async lock(fence, blocks, options) {
       const expectNone = (): void => means.expectMore?.(false)

@@ -47,6 +47,11 @@ export function cluster(inventory: Inventory, warnings: string[], at: Surroundin
   const all = { ...inventory, version, ssh }
   const nodes = Object.entries(inventory.nodes).map(([name, node]) => memberNode(name, node, all, timeouts ?? {}, at))
   const deliveries = deliveriesOf(inventory, nodes, at)
+  const passphrase = secretSource(
+    inventory.state?.passphrase,
+    `passphrase of the shared state of ${inventory.cluster}`,
+    at,
+  )
   return {
     name: inventory.cluster,
     version,
@@ -58,6 +63,7 @@ export function cluster(inventory: Inventory, warnings: string[], at: Surroundin
     pki: pkiOf(inventory, at),
     ...(inventory.backup && { backup: backupOf(inventory.backup, inventory.service?.name ?? 'etcd', at) }),
     ...(inventory.auth && { auth: authOf(inventory.auth, inventory.cluster, at) }),
+    ...(passphrase && { state: stateOf(passphrase, inventory) }),
     ...(deliveries.length > 0 && { deliveries }),
     concurrency,
     timeouts: timeoutsOf(timeouts ?? {}),
@@ -157,6 +163,11 @@ function deliveriesOf({ tls, ssh = {} }: Inventory, nodes: readonly Node[], at: 
     }
     return to.map((entry) => ({ ...place, machine: machineOf(typeof entry === 'string' ? parseJump(entry) : entry) }))
   })
+}
+
+/** `declared` is not enumerable: edits compare what two clusters mean, and not how their files are written. */
+function stateOf(passphrase: SecretSource, declared: Inventory): NonNullable<Cluster['state']> {
+  return Object.defineProperty({ passphrase, declared }, 'declared', { enumerable: false })
 }
 
 function pkiOf({ cluster: name, tls }: Inventory, at: Surroundings): Cluster['pki'] {

@@ -30,6 +30,13 @@ export interface Inventory {
   backup?: BackupOptions
   /** Users and roles of etcd. Default: none, so every client may read and change all keys. */
   auth?: AuthOptions
+  /** Keeps `pki/` and the inventory on the hosts too, encrypted, so that any controller can take over. Default: only on this controller. */
+  state?: StateOptions
+}
+
+export interface StateOptions {
+  /** Encrypts the state. `etcd-deploy state passphrase --generate` prints a good one. */
+  passphrase: SecretOption
 }
 
 export interface AuthOptions {

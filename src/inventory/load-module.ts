@@ -18,6 +18,14 @@ export async function loadModule(
   }
 }
 
+/** The files of the user that a loaded module imports, also through others. Packages are not among them. */
+export function importsOf(file: string): string[] {
+  const seen = new Set([pathToFileURL(file).href])
+  for (const url of seen) for (const imported of imports.get(url) ?? []) seen.add(imported)
+  return [...seen].slice(1).map((url) => fileURLToPath(url))
+}
+
+const imports = new Map<string | undefined, string[]>()
 let registered = false
 
 /**
@@ -37,6 +45,8 @@ function resolveOwnPackage(): void {
       if (specifier === 'etcd-deploy')
         return { url: own, format: own.endsWith('.ts') ? 'module-typescript' : 'module', shortCircuit: true }
       const found = nextResolve(specifier, context)
+      if (/^file:(?!.*\/node_modules\/)/.test(found.url) && /^[./#]|^file:/.test(specifier))
+        imports.set(context.parentURL, [...(imports.get(context.parentURL) ?? []), found.url])
       const isUserFile = /^file:.*\.ts(\?|$)/.test(found.url) && !found.url.includes('/node_modules/')
       return isUserFile ? { ...found, format: 'module-typescript' } : found
     },

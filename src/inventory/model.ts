@@ -16,6 +16,8 @@ export interface Cluster {
   pki: { dir: string; passphrase?: SecretSource; signer?: Signer }
   backup?: Backup
   auth?: Auth
+  /** Present if the hosts keep the state too. `declared`: the inventory as its file exports it. */
+  state?: { passphrase: SecretSource; declared: object }
   /** Absent if no client has `deliver`. */
   deliveries?: Delivery[]
   concurrency: number

@@ -340,6 +340,7 @@ export const schema = z.strictObject({
   service: service.exactOptional(),
   backup: backup.exactOptional(),
   auth: auth.exactOptional(),
+  state: z.strictObject({ passphrase: secret }).exactOptional(),
 })
 
 function serialProblem(serial: string): string | undefined {

@@ -14,6 +14,7 @@ import type { ExitCode } from '../base/errors.ts'
 import type { Emit } from '../engine/events.ts'
 import type { LockLog } from '../host/host.ts'
 import type { Session } from './session.ts'
+import type { SharesState } from './sharing.ts'
 
 /** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
 export interface Feature {
@@ -35,6 +36,8 @@ export interface Feature {
   afterRun?(cluster: Cluster): Promise<AfterRun | undefined>
   /** Loads its work on what etcd stores itself. Returns undefined if this cluster needs none. */
   insideEtcd?(cluster: Cluster): Promise<InsideEtcd | undefined>
+  /** Loads the work that keeps `pki/` on the hosts. Called only if the inventory has `state`. */
+  sharesState?: () => Promise<SharesState>
 }
 
 export interface RunRecorder extends LockLog {

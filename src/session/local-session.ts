@@ -23,8 +23,16 @@ export interface LocalSession {
   colors: Colors
 }
 
+/** If the inventory has `state`, these commands connect all the same. Each value is the name of the command. */
+interface WithSharedState {
+  /** It changes `pki/`: it fetches a newer state, holds the locks, and stores the result. */
+  changes?: string
+  /** It only needs the newest `pki/`. */
+  fetches?: string
+}
+
 export function withLocalSession(
-  options: CommonOptions,
+  { changes, fetches, ...options }: CommonOptions & WithSharedState,
   work: (session: LocalSession) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   return toExitCode(options, async () => {
@@ -34,9 +42,13 @@ export function withLocalSession(
     const reveal = secretReader(ask)
     const printNote = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
     const { cluster, state } = await loadCluster(options.inventory, reveal, { connects: false })
+    if (cluster.state !== undefined && changes !== undefined)
+      return (await import('./connected-local.ts')).changingSharedState({ colors }, changes, options, work)
+    const local = { cluster, state, ask, reveal, printNote, colors }
+    if (cluster.state !== undefined && fetches !== undefined)
+      await (await import('./connected-local.ts')).fetchFirst(local, fetches, options)
     for (const warning of cluster.warnings) printNote(`${colors.yellow('!')} ${warning}`)
-    const store = await state.openPkiToSign()
-    return work({ cluster, state, ask, reveal, printNote, store, colors })
+    return work({ ...local, store: await state.openPkiToSign() })
   })
 }
 

@@ -7,6 +7,7 @@ import { converge } from '../engine/run.ts'
 import type { Outcome, RunContext } from '../engine/run-context.ts'
 import type { ObservedState } from '../observe/state.ts'
 import type { EtcdStage } from '../desired/state.ts'
+import type { Node } from '../inventory/model.ts'
 import type { ClusterChange } from './cluster-change.ts'
 import { openProvider } from './etcd-provider.ts'
 import { waysOut } from '../preflight/unfinished.ts'
@@ -30,6 +31,8 @@ export async function runStages(
   // An operation must come to its end, so a missing secret or a failing step of a side feature is only a warning.
   const areOptional = intent !== undefined
   const stages = areOptional ? withOptionalFiles(listed) : listed
+  const writes = (step: string): boolean => listed.some(({ steps }) => steps.some(({ name }) => name === step))
+  if (change.may !== 'restart') await session.sharing?.beforeApplying(writes('configuration') ? 'all' : 'certificates')
   const { binaries, secretsOf } = inputsOf(listed)
   const uses = { binaries, secretsOf: await withReadableSecrets(session, secretsOf, { areOptional }) }
   const provider = await openProvider(session, { ...(operation && { operation }), uses, ...change })
@@ -62,6 +65,13 @@ async function recordMembers(
 ): Promise<void> {
   const store = await state.openPki().catch(() => undefined)
   if (store?.formed === undefined) return
-  await store.recordMembers(membersToRecord(cluster, observed, store.formed.members)).catch(() => {})
+  const members = membersToRecord(cluster, observed, store.formed.members)
+  // Controllers with their own logins would store a new shared state in turns.
+  const isSame = withoutLogins(members) === withoutLogins(store.formed.members ?? []) && store.ended.length === 0
+  if (cluster.state === undefined || !isSame) await store.recordMembers(members).catch(() => {})
   if (may !== 'restart' && renewal?.lastThird !== true) await recordApplied(store, cluster).catch(() => {})
+}
+
+function withoutLogins(members: readonly Node[]): string {
+  return JSON.stringify(members.map(({ ssh: { host, port }, ...member }) => ({ ...member, host, port })))
 }

@@ -24,6 +24,7 @@ import { narrowed } from './inventory/find-node.ts'
 import { givenFlags, type ChangeOptions } from './options.ts'
 import { answerFailure, wordFailure } from './print-error.ts'
 import { secretReader } from './secrets.ts'
+import { withSharedState, type Sharing } from './sharing.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import { readSource } from '../inventory/source/read.ts'
 import type { StoredState } from '../state/state.ts'
@@ -33,6 +34,8 @@ import { loadCluster, type LocalCluster } from './load-cluster.ts'
 export interface Session {
   cluster: Cluster
   state: StoredState
+  /** Present if the inventory has `state`. */
+  sharing?: Sharing
   connections: ReadonlyMap<string, Connection>
   emit: Emit
   ask: AskPerson
@@ -145,7 +148,8 @@ export async function withSession(
     if (recorder !== undefined) events.push(recorder.emit)
     const fence = { dir: layoutOf(cluster).lockDir, token, holder, log: recorder }
     const session = { cluster, state, connections, emit, ask, reveal, signal, fence, on, answer, ...progress }
-    code = await work(session, reconnecting(cluster, connections, connecting), living.all).catch(
+    const reconnect = reconnecting(cluster, connections, connecting)
+    code = await withSharedState(session, { command, options }, (shared) => work(shared, reconnect, living.all)).catch(
       async (error: unknown) => {
         throw (isUnfinished(error) && (await liveRun(session))) || error
       },

@@ -28,6 +28,9 @@ export interface StoredState {
   provePassphrase(store: PkiStore | undefined): Promise<void>
   /** The operation record, beside the inventory, so that every controller with the inventory finds it. */
   record: LocalRecord
+  recordPath: string
+  /** The same with another `pki/` directory, such as one that is still being put together. */
+  withPkiIn(dir: string): StoredState
   /** Creates the directory beside the inventory for snapshots that no user has named. */
   snapshotFolder(): string
 }
@@ -39,6 +42,7 @@ export function openState(
 ): StoredState {
   const passphrase = reveal && passphraseFrom(pki.passphrase, reveal)
   const folder = join(dirname(file), '.etcd-deploy')
+  const recordPath = join(folder, `${name}.operation.json`)
   return {
     openPki: () => openPki(pki.dir, name, undefined, pki.signer),
     openPkiToSign: () => openPki(pki.dir, name, passphrase, pki.signer),
@@ -49,7 +53,9 @@ export function openState(
       if (store === undefined) await passphrase?.('make')
       else await store.proveKey()
     },
-    record: recordFile(join(folder, `${name}.operation.json`)),
+    record: recordFile(recordPath),
+    recordPath,
+    withPkiIn: (dir) => openState({ name, file, pki: { ...pki, dir } }, reveal),
     snapshotFolder: () => makeSnapshotFolder(join(folder, 'snapshots')),
   }
 }

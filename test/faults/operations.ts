@@ -10,11 +10,13 @@ import { maintenanceOperations } from './operations/maintenance.ts'
 import { memberOperations } from './operations/members.ts'
 import { recoverOperations } from './operations/recover.ts'
 import { runningOperations } from './operations/running.ts'
+import { stateOperations } from './operations/state.ts'
 import { upgradeOperations } from './operations/upgrade.ts'
 
 export const operations: readonly Operation[] = [
   ...runningOperations,
   ...certificateOperations,
+  ...stateOperations,
   ...authOperations,
   ...addressOperations,
   ...memberOperations,

@@ -32,6 +32,10 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
       '--root-password <source>',
       "where the password of etcd's user root comes from: prompt, env:NAME or file:PATH",
     )
+    .option(
+      '--state <how>',
+      'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH',
+    )
     .option('--convert', 'run the members as units of etcd-deploy, one after the other, with the same data')
     .option('--on <nodes>', 'with --convert: only these nodes (names, separated by commas)')
     .option('--ca-cert <file>', 'with --convert: certificate of the CA, if its key is not on the hosts')

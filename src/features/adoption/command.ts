@@ -21,7 +21,7 @@ export async function adopt(addresses: readonly string[], options: AdoptOptions)
 
 function misuse(
   addresses: readonly string[],
-  { convert, revert, binaries, rootPassword }: AdoptOptions,
+  { convert, revert, binaries, rootPassword, state }: AdoptOptions,
   isChange: boolean,
 ): Error | undefined {
   if (convert === true && revert !== undefined) return usageError('--convert and --revert exclude each other')
@@ -34,6 +34,8 @@ function misuse(
     return usageError('--binaries is only for the first step', 'set binaries in the inventory: docs/air-gapped.md')
   if (isChange && rootPassword !== undefined)
     return usageError('--root-password is only for the first step', 'set auth.root.password in the inventory')
+  if (isChange && state !== undefined)
+    return usageError('--state is only for the first step', 'set state in the inventory: docs/shared-state.md')
   if (!isChange && addresses.length === 0)
     return usageError(
       'give the address of a host where a member of the cluster runs',

@@ -10,6 +10,7 @@ import { toExitCode } from '../../session/print-error.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { createAsk } from '../../ui/ask.ts'
 import { cleanLine } from '../../ui/text.ts'
+import { offeredState, stateAdvice } from '../../session/inventory/offer-state.ts'
 import { binariesOf, withBinaries } from './inventory/binaries-option.ts'
 import { compareSurvey } from './differences/differences.ts'
 import { hostNotes } from './obstacles/host-obstacles.ts'
@@ -23,7 +24,7 @@ import { authNotes, refuseWrongPassword, rootOf, withAuth } from './inventory/au
 
 export interface InspectOptions extends Pick<
   InitOptions,
-  'cluster' | 'user' | 'key' | 'sudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
+  'cluster' | 'state' | 'user' | 'key' | 'sudo' | 'json' | 'verbose' | 'yes' | 'acceptNewHostKeys'
 > {
   output?: string
   /** `NAME=ADDRESS,…`: the SSH addresses of members. */
@@ -47,6 +48,8 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
     const binaries = await binariesOf(options.binaries, file)
     const reveal = secretReader(ask)
     const auth = await rootOf(options.rootPassword, file, reveal)
+    // An inspection asks nothing, so only its report offers this.
+    const shared = await offeredState(options, undefined, print)
     const survey = await surveyCluster(addresses, {
       command: 'adopt',
       options,
@@ -68,7 +71,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
     refuseWrongPassword(survey)
     const plain = inventoryOf(survey, { cluster: options.cluster ?? nameFor(survey), ssh })
     const found = withBinaries(withAuth(plain, survey, auth), binaries)
-    const { raw, examined } = validInventory(found, file)
+    const { raw, examined } = validInventory({ ...found, ...shared }, file)
     if (examined.kind === 'wrong') throw refusal(file, examined.problems, () => undefined)
     await createInventory(
       file,
@@ -87,6 +90,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
         ...authNotes(survey, auth),
         ...needLines(needs),
         ...notes,
+        stateAdvice(shared),
         ...nextLines(options, json.obstacles.length),
       ])
         print(line)

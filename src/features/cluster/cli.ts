@@ -21,6 +21,10 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH',
     )
     .option('--tls <mode>', 'mutual, server or off (default: mutual)')
+    .option(
+      '--state <how>',
+      'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH',
+    )
     .option('--no-try', 'do not connect to the hosts')
     .action(async (file, options) =>
       end(await (await import('./init/command.ts')).init(withFile(options, file), root.version() ?? '')),

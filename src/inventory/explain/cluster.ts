@@ -17,6 +17,7 @@ export function explain(cluster: Cluster, raw: unknown, source: string): Explain
     ...serviceOf(cluster, find),
     ...backupOf(cluster, find),
     ...authOf(cluster, find),
+    ...(cluster.state ? values(find, ['state'], { passphrase: secretText(cluster.state.passphrase) }) : []),
     ...values(find, ['ssh'], { concurrency: cluster.concurrency }),
     ...cluster.nodes.flatMap((node) => explainNode(node, find)),
   ]

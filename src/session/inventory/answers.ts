@@ -16,6 +16,7 @@ export interface InitOptions extends CommonOptions {
   key?: string
   sudo?: string
   tls?: string
+  state?: string
   /** False with `--no-try`. */
   try?: boolean
 }

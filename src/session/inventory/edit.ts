@@ -20,7 +20,7 @@ type FileOutcome = { kind: 'edited'; cluster: Cluster } | { kind: 'computed' }
 export type InventoryOutcome = FileOutcome | { kind: 'nothing' }
 
 /** What an edit of the inventory needs of the session. */
-export type Editing = Pick<Session, 'cluster' | 'emit' | 'ask'>
+export type Editing = Pick<Session, 'cluster' | 'emit' | 'ask' | 'sharing'>
 
 export interface FileEdit {
   edit(source: string): Edited
@@ -56,7 +56,7 @@ export async function editInventoryFile(
  * the user must make.
  */
 export async function changeInventoryFile(
-  { cluster: { file }, emit, ask }: Editing,
+  { cluster: { file }, emit, ask, sharing }: Editing,
   change: FileEdit,
 ): Promise<FileOutcome> {
   const path = realpathSync(file)
@@ -75,6 +75,7 @@ export async function changeInventoryFile(
       next: 'run the same command again',
     })
   await writeFiles([{ path, content: encodeLike(before, edited.text), mode: statSync(path).mode & 0o777 }])
+  sharing?.inventoryEdited(edited.cluster)
   for (const { name, lines } of stillNamed(edited.text, change.outdated, edited.cluster))
     emit({ type: 'warning', message: `${file}: ${linesText(lines)} ${name}`, next: ['if this is outdated, edit it'] })
   return { kind: 'edited', cluster: edited.cluster }

@@ -96,6 +96,7 @@ export async function runOperation(
   const { emit } = session
   if (options.abort === true && cancellation !== undefined) return abortOperation(session, operation, cancellation)
   refuseWrongFlags(session.cluster, options)
+  await session.sharing?.beforeApplying('all')
   const observed = await operation.observe()
   if (traitsOf(operation).formsNewCluster !== true) refuseWithoutLogin(session.cluster, observed)
   const found = { observed, ...(await findRecords(session, operation, observed)) }

@@ -12,15 +12,26 @@ import { guides } from './guides.ts'
 import { members } from './members.ts'
 import { readerAt } from './reader.ts'
 import { restores } from './restores.ts'
+import { sharedState } from './shared-state.ts'
 import { undo } from './undo.ts'
 import { upgrades } from './upgrades.ts'
 
 test('every page with commands is followed, and no expectation is about a command that no page has', async () => {
   const site = await newSite({ nodes: ['node1'] })
   onTestFinished(() => site.remove())
-  const all = [addresses, auth, certificates, everyDay, guides, members, restores, signer, undo, upgrades].flatMap(
-    (pagesOf) => Object.entries(pagesOf(site, readerAt(site))),
-  )
+  const all = [
+    addresses,
+    auth,
+    certificates,
+    everyDay,
+    guides,
+    members,
+    restores,
+    sharedState,
+    signer,
+    undo,
+    upgrades,
+  ].flatMap((pagesOf) => Object.entries(pagesOf(site, readerAt(site))))
   expect(all.map(([page]) => page).toSorted()).toEqual(pages.filter((page) => commandLines(page).length > 0).toSorted())
   expect(all.flatMap(([page, followed]) => outdated(page, followed))).toEqual([])
 })

@@ -16,7 +16,7 @@ async function candidates(...words: string[]): Promise<string[]> {
 }
 
 test.each([
-  [['sta'], ['start', 'status']],
+  [['sta'], ['start', 'status', 'state']],
   [
     ['member', 're'],
     ['remove', 'replace'],

@@ -12,6 +12,7 @@ copy_all() { # directory of one cluster
     copy_with || fail "copyWith could not copy $each.db; the backups on this host are complete. The sandbox of its unit hides /home and /root, and makes /usr, /etc and the data of etcd read-only"
     # Only the description tells which journal continues a copy.
     if [ "${journal_every:-}" ]; then copy_description "$1/$each"; fi
+    if [ -f "${shared_state:-}" ]; then copy_beside "$shared_state" "$cluster-$each.state.age"; fi
     record "$copying" "copied=$(utc now)"
     copying=''
   done

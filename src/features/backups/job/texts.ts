@@ -3,6 +3,7 @@ import type { Cluster, HostCluster, Node } from '../../../inventory/model.ts'
 import { copyPaths } from '../../../inventory/paths/copy-paths.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
+import { sharedStatePath } from '../../../etcd/shared-state-path.ts'
 import { managedHeader } from '../../../etcd/service/unit.ts'
 import { outsideClientUrls, localClientUrl } from '../../../etcd/urls.ts'
 import { jobLayoutOf } from './layout.ts'
@@ -57,6 +58,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     copies: backup.copyWith === undefined ? '' : 'yes',
     // The script does not need them, but with this line the step notices that one was removed.
     secrets: Object.keys(backup.secrets).join(' '),
+    ...(cluster.state && { shared_state: sharedStatePath(cluster) }),
     ...(backup.journalS !== undefined && {
       journal_every: String(backup.journalS),
       backup_every: String(backup.everyS),

@@ -33,6 +33,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('--san <names>', 'DNS names and IP addresses, separated by commas', commas)
     .option('--days <days>', 'days until it expires (default: tls.leafDays of the inventory)')
     .option('--out <dir>', 'directory for the files (default: ./NAME)')
+    .option('--accept-new-host-keys', `with state: ${acceptNewHostKeys}`)
     .action(async (name, options) => end(await (await import('./issue.ts')).certsIssue(name, options)))
 
   basic(certs.command('export'), [
@@ -75,6 +76,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
       '--passphrase-file <file>',
       'file with this passphrase; if neither option is given, the command asks for it if the key is encrypted',
     )
+    .option('--accept-new-host-keys', `with state: ${acceptNewHostKeys}`)
     .action(async (file, options) => end(await (await import('./import-ca.ts')).certsImportCa(withFile(options, file))))
 
   addSignerCommands(certs, end)

@@ -18,7 +18,7 @@ export interface ImportOptions extends CommonOptions {
 }
 
 export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
-  return withLocalSession(options, async (session) => {
+  return withLocalSession({ ...options, changes: 'certs import-ca' }, async (session) => {
     const { cluster, printNote, store } = session
     const source = sourceOf(options)
     refuseImportBesideSigner(cluster)

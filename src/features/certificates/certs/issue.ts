@@ -16,7 +16,7 @@ export interface IssueOptions extends CommonOptions {
 }
 
 export function certsIssue(name: string, options: IssueOptions): Promise<ExitCode> {
-  return withLocalSession(options, async (session) => {
+  return withLocalSession({ ...options, changes: 'certs issue' }, async (session) => {
     refuseName(name)
     const days = daysOption(options.days, '--days', 1)
     const { cn, org, san } = options

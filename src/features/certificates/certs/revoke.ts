@@ -24,7 +24,7 @@ export interface RevokeOptions extends CommonOptions {
 /** Checks the hosts, revokes in `pki/`, then on every host. If interrupted, the same command resumes. */
 export async function certsRevoke(target: string, options: RevokeOptions): Promise<ExitCode> {
   let onHosts: (() => Promise<ExitCode>) | undefined
-  const code = await withLocalSession(options, async (local) => {
+  const code = await withLocalSession({ ...options, fetches: 'certs revoke' }, async (local) => {
     const { cluster, ask, printNote, colors } = local
     const store = needStore(local)
     const plan = planRevocation(store, cluster, target)
@@ -40,7 +40,12 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
         report('only the members of this cluster learn of the revocation: for other services, revoke it at your CA too')
     }
     if (store.formed === undefined) {
-      await inPki(printNote)
+      const stored = async ({ sharing }: Session): Promise<ExitCode> => {
+        await sharing?.changing(() => inPki(printNote))
+        return exitCode.done
+      }
+      if (cluster.state === undefined) await inPki(printNote)
+      else onHosts = () => withSession({ command: 'certs revoke' }, options, stored)
       return exitCode.done
     }
     // A passphrase must be asked for before the live view begins.
@@ -52,7 +57,9 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
       withSession({ command: 'certs revoke' }, options, async (connected) => {
         const session = { ...connected, reveal: local.reveal }
         const change = await checkedChange(session)
-        await inPki(options.json === true ? printNote : (message) => session.emit({ type: 'note', message }))
+        const report = options.json === true ? printNote : (message: string) => session.emit({ type: 'note', message })
+        await session.sharing?.beforeApplying('certificates')
+        await (session.sharing?.changing(() => inPki(report)) ?? inPki(report))
         return pushRevocationList(session, options, change, { store, revoked: clients.map((leaf) => store.load(leaf)) })
       })
     return exitCode.done

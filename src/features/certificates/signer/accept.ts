@@ -13,7 +13,7 @@ import { outstanding, refuseUnlessByHand } from './by-hand.ts'
 
 /** Keeps the good answers even if others are wrong, so that only those go back to the CA. Changes no host. */
 export function certsAccept(paths: readonly string[], options: CommonOptions): Promise<ExitCode> {
-  return withLocalSession(options, async ({ cluster, store, printNote }) => {
+  return withLocalSession({ ...options, changes: 'certs accept' }, async ({ cluster, store, printNote }) => {
     refuseUnlessByHand(cluster)
     if (store === undefined)
       throw usageError(

@@ -71,7 +71,7 @@ async function storeFor(session: Session, observed: ObservedState): Promise<PkiS
 }
 
 function discard(options: RequestOptions): Promise<ExitCode> {
-  return withLocalSession(options, async ({ store, printNote }) => {
+  return withLocalSession({ ...options, changes: 'certs request' }, async ({ store, printNote }) => {
     if (options.out !== undefined) throw usageError('--discard writes no requests, so it takes no --out')
     const count = store?.signing.pending.length ?? 0
     await store?.signing.discard()

@@ -15,6 +15,7 @@ import { addOwnDependency, addTypesOf, ownInstallation, type EditorHelp } from '
 import { secretReader } from '../../../session/secrets.ts'
 import { wordFailure } from '../../../session/print-error.ts'
 import { releaseProblems } from '../../../preflight/releases/problems.ts'
+import { offeredState, stateAdvice } from '../../../session/inventory/offer-state.ts'
 import { initialSettings } from './settings.ts'
 import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
 
@@ -38,7 +39,8 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
       },
       print,
     })
-    const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup }
+    const shared = await offeredState(options, isAttended ? ask : undefined, print)
+    const raw = { ...answered, settings: initialSettings(String(answered['version']).trim()), backup, ...shared }
     const found = examined(raw)
     if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
     const { cluster } = found
@@ -52,7 +54,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
     const help = home === undefined ? await addOwnDependency(folder, version) : await addTypesOf(home, folder)
     stopListening()
     if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, help))}\n`)
-    else for (const line of outcome(file, help)) print(line)
+    else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(shared))) print(line)
     return exitCode.done
   })
 }

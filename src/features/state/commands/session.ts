@@ -1,0 +1,37 @@
+import { usageError, type ExitCode } from '../../../base/errors.ts'
+import type { CommonOptions } from '../../../session/options.ts'
+import { withSession, type Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { partsOf, type Parts } from '../run/parts.ts'
+
+/** The session of a command that fetches and stores by itself. */
+export function withStateSession(
+  command: string,
+  options: CommonOptions,
+  work: (session: Session, parts: Parts) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  return withSession({ command }, options, (session) => {
+    if (session.cluster.state !== undefined) return work(session, partsOf(session, command))
+    throw usageError(`${session.cluster.file} has no state`, [
+      "add state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } }, then run: etcd-deploy up",
+    ])
+  })
+}
+
+/** Holds the locks of the hosts and the turn of the controller, and reads under them which state each host has. */
+export function withStateLocked<T>(
+  session: Session,
+  { local, shelves, replica }: Parts,
+  work: (hosts: string[]) => Promise<T>,
+): Promise<T> {
+  return withLocks(session, async ({ signal }) => {
+    const endTurn = await local.takeTurn(signal)
+    try {
+      replica.held.clear()
+      for (const [host, id] of await shelves.readIds()) replica.held.set(host, id)
+      return await work([...replica.held.keys()])
+    } finally {
+      endTurn()
+    }
+  })
+}

@@ -1,0 +1,88 @@
+import { DeployError } from '../../../base/errors.ts'
+import { shellFile } from '../../../base/shell-file.ts'
+import { bytesContent } from '../../../desired/file.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { runScript } from '../../../engine/run-script.ts'
+import { scriptFailure } from '../../../engine/script-failure.ts'
+import type { Connection, Fence, RunOptions, Script } from '../../../host/host.ts'
+import type { Holdings, Shelves } from '../sync/survey.ts'
+
+/** Far above any real state. A longer file is cut off, and then counts as damaged. */
+export const largestState = 64 * 2 ** 20
+
+export interface Reach {
+  connections: ReadonlyMap<string, Connection>
+  signal: AbortSignal
+  timeoutMs(host: string): number
+  /** Needed to upload. */
+  fence?: Fence
+}
+
+/** The file of the shared state on each host. */
+export class HostShelves implements Shelves {
+  readonly probe: Script
+  readonly #reach: Reach
+  readonly #path: string
+
+  constructor(reach: Reach, path: string) {
+    this.#reach = reach
+    this.#path = path
+    this.probe = { text: readId, args: [path] }
+  }
+
+  /** Leaves out hosts that do not answer. The command itself reports them. */
+  async readIds(hosts: readonly string[] = connected(this.#reach.connections)): Promise<Holdings> {
+    const read = hosts.map(async (host) => {
+      // A host that hangs must not hold up `status`. Before a change, its ID is read again with the lock.
+      const timeoutMs = Math.min(this.#reach.timeoutMs(host), 20_000)
+      return [host, idIn(await this.run(host, 'read the ID of the shared state', this.probe, { timeoutMs }))] as const
+    })
+    const settled = await Promise.allSettled(read)
+    this.#reach.signal.throwIfAborted()
+    return new Map(settled.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : [])))
+  }
+
+  async download(host: string): Promise<Buffer> {
+    const chunks: Buffer[] = []
+    let size = 0
+    const stdoutTo = (chunk: Uint8Array): void => {
+      size += chunk.length
+      if (size <= largestState) chunks.push(Buffer.from(chunk))
+    }
+    const script = { text: 'head -c "$2" -- "$1"', args: [this.#path, String(largestState)] }
+    await this.run(host, 'fetch the shared state', script, { stdoutTo })
+    return Buffer.concat(chunks)
+  }
+
+  async upload(host: string, sealed: Buffer, expected = ''): Promise<void> {
+    const { fence } = this.#reach
+    const file = { path: this.#path, content: bytesContent(sealed), mode: 0o600, owner: 'root', group: 'root' }
+    const script = { text: store, args: [this.#path, expected], files: [file] }
+    await this.run(host, 'store the shared state', script, fence && { fence })
+  }
+
+  async remove(host: string): Promise<void> {
+    await this.run(host, 'remove the shared state', { text: remove, args: [this.#path] })
+  }
+
+  async run(host: string, what: string, script: Script, more?: Partial<RunOptions>): Promise<string> {
+    const { connections, signal } = this.#reach
+    const options = { what, signal, timeoutMs: this.#reach.timeoutMs(host), ...more }
+    const result = await runScript(hostOf(connections, host), script, options)
+    if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
+    return result.stdout
+  }
+}
+
+/** Reads the output of the probe. */
+export function idIn(stdout: string): string | undefined {
+  return /^\S+/.exec(stdout)?.[0]
+}
+
+export function connected(connections: Reach['connections']): string[] {
+  return [...connections].flatMap(([name, { kind }]) => (kind === 'connected' ? [name] : []))
+}
+
+const readId = shellFile(import.meta.url, './read-id.sh')
+const store = shellFile(import.meta.url, './store.sh')
+const remove = shellFile(import.meta.url, './remove.sh')

@@ -1,0 +1,10 @@
+# Arguments: the file, and the ID that it had when the lock was taken.
+
+if [ -f "$1" ]; then
+  present=$(sha256sum <"$1")
+  [ "${present%% *}" = "$2" ] || { echo "$1 has changed since it was read" >&2; exit 1; }
+fi
+folder=${1%/*}
+# The user of etcd must be able to enter the parent directory.
+[ -d "$folder" ] || { (umask 022; mkdir -p "${folder%/*}"); mkdir "$folder"; }
+install_files

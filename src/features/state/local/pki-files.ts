@@ -1,0 +1,61 @@
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { rename, rm } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+
+import { publish, sync } from '../../../pki/publish.ts'
+import { indexPath, isIndex, newestRevision, revisionIn, type Files } from '../files.ts'
+
+/** Reads the cluster's directory in `pki/`. A run does so before each change of a host, so files are read again only if they have changed. */
+export function pkiReader(folder: string): () => Map<string, Buffer> {
+  const cache = new Map<string, { stamp: string; bytes: Buffer }>()
+  const read = (name: string): [string, Buffer][] => {
+    const path = join(folder, name.slice('pki/'.length))
+    const stats = statSync(path, { bigint: true, throwIfNoEntry: false })
+    if (stats === undefined) return []
+    const stamp = `${stats.ino} ${stats.size} ${stats.ctimeNs}`
+    const cached = cache.get(name)
+    // Only published files never change in place. The clock of a file system is too coarse to show every change of the others.
+    const bytes = cached?.stamp === stamp && revisionIn(name) !== undefined ? cached.bytes : readFileSync(path)
+    cache.set(name, { stamp, bytes })
+    return [[name, bytes]]
+  }
+  return () => {
+    const names = existsSync(folder) ? namesBelow(folder, 'pki') : []
+    const newest = indexPath(newestRevision(names))
+    return new Map(names.filter((name) => !isIndex(name) || name === newest).flatMap(read))
+  }
+}
+
+/** Writes the files as the new directory `folder`. */
+export async function writePki(folder: string, files: Files): Promise<void> {
+  const inside = [...files].flatMap(([path, bytes]) =>
+    path.startsWith('pki/') ? [[path.slice(4), bytes] as const] : [],
+  )
+  // A run that has read an older revision must find the next one taken.
+  const used = new Set([...files.keys()].map(revisionIn))
+  const gaps = Array.from({ length: newestRevision(files.keys()) }, (_, index) => index + 1).filter(
+    (each) => !used.has(each),
+  )
+  const placeholders = gaps.map((revision) => [`${revision}/${placeholder}`, ''] as const)
+  await rm(folder, { recursive: true, force: true })
+  await publish(dirname(folder), basename(folder), Object.fromEntries<Buffer | string>([...inside, ...placeholders]))
+}
+
+/** Replaces `folder` with `next`, and moves the old directory to `aside`. */
+export async function swapPki(folder: string, next: string, aside: string): Promise<void> {
+  if (existsSync(folder)) await rename(folder, aside)
+  await rename(next, folder)
+  await sync(dirname(folder))
+}
+
+const placeholder = 'superseded'
+
+function namesBelow(folder: string, prefix: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    // Files with `.new-` are still being written. The others are those that macOS leaves in a directory.
+    if (/\.new-[\da-f]{12}$|^\.DS_Store$|^\._/.test(entry.name)) return []
+    const name = `${prefix}/${entry.name}`
+    if (entry.isDirectory()) return namesBelow(join(folder, entry.name), name)
+    return entry.isFile() && !(entry.name === placeholder && revisionIn(name) !== undefined) ? [name] : []
+  })
+}

@@ -1,0 +1,61 @@
+import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { refusedError } from '../../../base/errors.ts'
+import { hasCode } from '../../../pki/publish.ts'
+
+const beatMs = 5000
+const silenceMs = 30_000
+const patienceMs = 15_000
+
+/** Keeps other processes of this controller from replacing `pki/` meanwhile. Returns the function that ends the turn. */
+export async function takeTurn(path: string, signal: AbortSignal): Promise<() => void> {
+  const untilMs = Date.now() + patienceMs
+  while (!created(path)) {
+    if (!isTaken(path)) rmSync(path, { force: true })
+    else if (Date.now() < untilMs) await sleep(100, undefined, { signal })
+    else
+      throw refusedError({
+        code: 'cluster-locked',
+        message: 'another run on this controller is changing the shared state',
+        tried: `create ${path}`,
+        next: 'wait until that run has ended',
+      })
+  }
+  const beat = setInterval(() => touch(path), beatMs).unref()
+  return () => {
+    clearInterval(beat)
+    rmSync(path, { force: true })
+  }
+}
+
+/** A process ID alone proves nothing after a reboot, or in a copy of the directory. So the holder also touches the file. */
+export function isTaken(path: string): boolean {
+  try {
+    const [pid, machine] = readFileSync(path, 'utf8').split('\n')
+    if (machine === hostname()) process.kill(Number(pid), 0)
+    // An empty file is being written now, or its process was killed at that moment.
+    return Date.now() - statSync(path).mtimeMs < (machine === undefined ? 1000 : silenceMs)
+  } catch {
+    return false
+  }
+}
+
+function created(path: string): boolean {
+  try {
+    writeFileSync(path, `${process.pid}\n${hostname()}\n`, { flag: 'wx', mode: 0o600 })
+    return true
+  } catch (error) {
+    if (hasCode(error, 'EEXIST')) return false
+    throw error
+  }
+}
+
+function touch(path: string): void {
+  try {
+    utimesSync(path, new Date(), new Date())
+  } catch {
+    // The user has removed the directory.
+  }
+}

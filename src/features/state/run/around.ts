@@ -1,0 +1,153 @@
+import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
+import { endedMembers } from '../../../pki/state.ts'
+import type { Session } from '../../../session/session.ts'
+import type { FetchingSession, SharedRun } from '../../../session/sharing.ts'
+import { indexOf } from '../files.ts'
+import { connected } from '../hosts/shelves.ts'
+import { Keeper, warnOfObstacle } from './keeper.ts'
+import { ifUpToDate } from './optimistic.ts'
+import { appliedText, otherInventory, reportOther } from './other-inventory.ts'
+import { fetchNewer, partsOf, type Parts } from './parts.ts'
+
+type Work = (session: Session) => Promise<ExitCode>
+
+/** Scripts run these often, and they begin by reading the hosts. */
+const frequent: ReadonlySet<string> = new Set(['up', 'plan', 'status'])
+
+/** These change `pki/` before or without a stage that would check the state. The last one is the trial of a schedule. */
+const writers: ReadonlySet<string> = new Set([
+  'down',
+  'auth enable',
+  'auth rotate-key',
+  'tls isolate-peers',
+  'maintain --dry-run',
+])
+
+/** These work on the state itself. */
+const own: ReadonlySet<string> = new Set(['state fetch', 'state resolve', 'state passphrase'])
+
+export async function around(session: Session, { command, options }: SharedRun, work: Work): Promise<ExitCode> {
+  if (own.has(command)) return work(session)
+  const parts = partsOf(session, command)
+  const keeper = new Keeper(session, command, parts)
+  const purges = command === 'down' && 'purge' in options
+  try {
+    const code = await fetchAndWork(keeper, parts, { command, proves: writers.has(command) && !purges }, work)
+    const isDone = code === exitCode.done
+    if (purges && isDone) await removeEverywhere(session, parts)
+    else await finish(keeper, isDone)
+    if (isDone) await removeFromRemovedHosts(keeper, parts)
+    await reportLeftovers(keeper, parts, command)
+    return code
+  } catch (error) {
+    if (session.signal.aborted) throw error
+    if (error !== keeper.obstacle) await keeper.finish(false).catch(() => {})
+    if (error !== keeper.obstacle && keeper.obstacle !== undefined) warnOfObstacle(session, keeper.obstacle)
+    throw error
+  } finally {
+    keeper.close()
+  }
+}
+
+export async function fetch(session: FetchingSession): Promise<void> {
+  const obstacle = await obstacleOf(session, partsOf(session, 'fetch'))
+  if (obstacle !== undefined) warnOfObstacle(session, obstacle)
+}
+
+async function fetchAndWork(
+  keeper: Keeper,
+  parts: Parts,
+  { command, proves }: { command: string; proves: boolean },
+  work: Work,
+): Promise<ExitCode> {
+  const { session } = keeper
+  if (frequent.has(command) && mayBeginAtOnce(keeper, parts)) {
+    await keeper.begin()
+    const code = await ifUpToDate(session, parts, work)
+    if (code !== 'outdated') return code
+  }
+  keeper.obstacle = await obstacleOf(session, parts)
+  await keeper.begin()
+  if (keeper.obstacle !== undefined && keeper.isRescue) warnOfObstacle(session, keeper.obstacle)
+  // A warning would not be printed by a run with nothing to do, and the next renewal would fail.
+  if (keeper.obstacle !== undefined && command === 'maintain') throw keeper.obstacle
+  // Its requests leave the controller, although it changes no host.
+  if (command === 'certs request') return keeper.changing(() => work(session))
+  if (proves) await keeper.prove()
+  return work(session)
+}
+
+/** The work must neither ask nor write before it has read the hosts. `up` does so for another inventory, and for ended members. */
+function mayBeginAtOnce({ inventory }: Keeper, { local, replica }: Parts): boolean {
+  const position = local.position()
+  if (position.base === undefined || position.busy !== undefined || replica.lacksFiles()) return false
+  if (otherInventory(position, inventory) !== undefined || replica.hasUnstored()) return false
+  return endedMembers({ closed: indexOf(local.files())?.closed ?? [] }).length === 0
+}
+
+/** A command that stores nothing works without the shared state, so the error waits until one must be stored. */
+async function obstacleOf({ emit, signal }: FetchingSession, parts: Parts): Promise<DeployError | undefined> {
+  try {
+    await fetchNewer(parts, emit)
+    return undefined
+  } catch (error) {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    return error
+  }
+}
+
+/** All that hosts have got is stored already. So the work is done also if another run has taken the locks since, or if it changes no files. */
+async function finish(keeper: Keeper, isDone: boolean): Promise<void> {
+  try {
+    await keeper.finish(isDone)
+  } catch (error) {
+    const isOvertaken = error instanceof DeployError && ['cluster-locked', 'state-changed'].includes(error.code)
+    if (!(error instanceof DeployError) || !(isOvertaken || keeper.isRescue || !keeper.isApplying)) throw error
+    const message = `the last changes of this run are not in the shared state: ${error.message}`
+    keeper.session.emit({ type: 'warning', message, next: ['to store them: etcd-deploy up'] })
+  }
+}
+
+async function reportLeftovers(keeper: Keeper, { local, replica }: Parts, command: string): Promise<void> {
+  const { session, obstacle, isApplying, inventory } = keeper
+  if (obstacle !== undefined) return warnOfObstacle(session, obstacle)
+  if (isApplying || !frequent.has(command) || local.isInUse()) return
+  const position = local.position()
+  const other = otherInventory(position, inventory)
+  if (other !== undefined) {
+    const next =
+      command === 'plan'
+        ? await reportOther(session, local, other, inventory)
+        : 'to see the difference: etcd-deploy plan'
+    session.emit({ type: 'warning', code: 'inventory-outdated', message: appliedText(other), next: [next] })
+  }
+  const lacking = [...replica.held].flatMap(([host, id]) => (id === position.base?.id ? [] : [host]))
+  const next = ['to store it: etcd-deploy up']
+  if (replica.hasUnstored())
+    session.emit({ type: 'warning', message: 'pki/ has changes that are not in the shared state', next })
+  else if (lacking.length > 0)
+    session.emit({
+      type: 'warning',
+      host: lacking.join(', '),
+      message: 'the newest shared state is missing here',
+      next,
+    })
+}
+
+/** After `down` without `--purge` the state stays, like the data: other controllers learn from it that the cluster has ended. */
+async function removeEverywhere({ connections }: Session, { shelves, local }: Parts): Promise<void> {
+  await Promise.all(connected(connections).map((host) => shelves.remove(host)))
+  await local.forget()
+}
+
+/** The host of a removed member keeps nothing of the cluster. */
+async function removeFromRemovedHosts({ session, cluster }: Keeper, { shelves, replica }: Parts): Promise<void> {
+  const removed = [...replica.held].filter(
+    ([host, id]) => id !== undefined && cluster.nodes.every(({ name }) => name !== host),
+  )
+  for (const [host] of removed)
+    await shelves.remove(host).catch((error: unknown) => {
+      if (!(error instanceof DeployError)) throw error
+      session.emit({ type: 'warning', host, message: `the encrypted state stays on this host: ${error.message}` })
+    })
+}

@@ -1,0 +1,269 @@
+import { isDeepStrictEqual } from 'node:util'
+
+import { DeployError, refusedError, warningOf } from '../../../base/errors.ts'
+import type { LockKeeper, Script } from '../../../host/host.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import type { Session } from '../../../session/session.ts'
+import type { Sharing } from '../../../session/sharing.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { digestsOf, newestRevision, type Digests } from '../files.ts'
+import type { Entry } from '../history.ts'
+import { connected, idIn } from '../hosts/shelves.ts'
+import { meaningOf, spellingOf, writtenInventory, type AppliedInventory, type WrittenInventory } from '../inventory.ts'
+import { stateChanged } from '../sync/replica.ts'
+import { confirmUndoing, otherInventory } from './other-inventory.ts'
+import { author, type Parts } from './parts.ts'
+
+/** These bring a cluster back, so no problem of the shared state stops them. Their changes stay local then. */
+const rescues: ReadonlySet<string> = new Set(['recover', 'snapshot restore', 'start'])
+
+/**
+ * Stores the state during a run: before each change of a host, and before the locks are released. So whatever a host or a client has got
+ * from `pki/`, the next controller finds in the state.
+ */
+export class Keeper implements Sharing, LockKeeper {
+  readonly probe: Script
+  /** The session for the work, whose locks lead here. */
+  readonly session: Session
+  /** Why no state can be stored in this run. */
+  obstacle: DeployError | undefined
+  /** The run makes the hosts match the inventory. */
+  isApplying = false
+  /** The cluster after the edits of this run. */
+  cluster: Cluster
+  readonly #command: string
+  readonly #parts: Parts
+  #inventory: WrittenInventory
+  /** The inventory becomes the applied one: with the next change of a host, or in any case. */
+  #records: 'with a change' | 'always' | undefined
+  #mayUndo = false
+  #locked: readonly string[] = []
+  #endTurn: (() => void) | undefined
+  #baseId: string | undefined
+  #stored: Entry | undefined
+  #filesBefore: Digests = {}
+  #queue: Promise<void> = Promise.resolve()
+
+  constructor(session: Session, command: string, parts: Parts) {
+    this.session = { ...session, sharing: this, fence: { ...session.fence, keeper: this } }
+    this.probe = parts.shelves.probe
+    this.cluster = session.cluster
+    this.#command = command
+    this.#parts = parts
+    this.#inventory = writtenInventory(session.cluster)
+  }
+
+  get inventory(): WrittenInventory {
+    return this.#inventory
+  }
+
+  get isRescue(): boolean {
+    return rescues.has(this.#command)
+  }
+
+  /** Notes the state with which the work begins. */
+  async begin(): Promise<void> {
+    const { local } = this.#parts
+    const { base, agreed } = local.position()
+    this.isApplying = false
+    this.#records = undefined
+    this.#mayUndo = false
+    this.#baseId = base?.id
+    this.#filesBefore = digestsOf(local.files())
+    const meaning = meaningOf(this.#inventory)
+    if (base === undefined || meaning !== meaningOf(base.inventory) || meaning === agreed?.meaning) return
+    // Without this note, the user is only asked once more.
+    if (!local.isInUse())
+      await local.update({ agreed: { meaning, spelling: spellingOf(this.#inventory) } }).catch(() => {})
+  }
+
+  async beforeApplying(part: 'all' | 'certificates'): Promise<void> {
+    const { local, replica } = this.#parts
+    if (this.obstacle !== undefined && !this.isRescue) throw this.obstacle
+    this.isApplying = true
+    // `maintain` works with the applied inventory, not with the local one.
+    if (this.#command.startsWith('maintain')) return
+    const other = otherInventory(local.position(), this.#inventory)
+    if (other !== undefined && !this.#mayUndo) await confirmUndoing(this.session, local, other, this.#inventory)
+    this.#mayUndo = true
+    if (part === 'all') this.#records ??= 'with a change'
+    // Only `up` often has nothing to do. An operation must not find out after its snapshot and its questions.
+    if (part === 'all' && this.#command !== 'up') await this.#unlessRescue(() => replica.key())
+  }
+
+  inventoryEdited(cluster: Cluster): void {
+    const isOutdated = !this.#mayUndo && otherInventory(this.#parts.local.position(), this.#inventory) !== undefined
+    this.cluster = cluster
+    this.#inventory = writtenInventory(cluster)
+    if (!isOutdated) this.#records = 'always'
+  }
+
+  async changing<T>(work: () => Promise<T>): Promise<T> {
+    await this.prove()
+    return withLocks(this.session, async () => {
+      const result = await work()
+      await this.#checkpoint(true)
+      return result
+    })
+  }
+
+  /** Refuses now if no state could be stored later. */
+  async prove(): Promise<void> {
+    if (this.obstacle !== undefined) throw this.obstacle
+    const { connections } = this.session
+    if (connected(connections).length === 0)
+      throw refusedError({
+        code: 'state-not-stored',
+        message: 'this command stores the shared state on the hosts, but none is reachable',
+        answered: [...connections]
+          .flatMap(([name, each]) => ('error' in each ? [`${name}: ${each.error.message}`] : []))
+          .join('\n'),
+        next: 'to find the cause: etcd-deploy status',
+      })
+    await this.#parts.replica.key()
+  }
+
+  async taken(probed: ReadonlyMap<string, string>): Promise<void> {
+    const { local, replica } = this.#parts
+    this.#locked = [...probed.keys()]
+    for (const [host, stdout] of probed) replica.held.set(host, idIn(stdout))
+    await this.#unlessRescue(async () => {
+      this.#endTurn ??= await local.takeTurn(this.session.signal)
+      if (replica.base?.id !== this.#baseId)
+        throw stateChanged('another run on this controller has stored or fetched one')
+      await replica.refuseNewer()
+      if (this.isApplying) await replica.key()
+      const mayDrop = this.isApplying && (local.position().busy === 'run' || !replica.hasUnstored())
+      await local.update({ busy: mayDrop ? 'run' : undefined })
+    })
+  }
+
+  beforeChange(): Promise<void> {
+    if (this.#records !== undefined) this.#records = 'always'
+    return this.#checkpoint(true)
+  }
+
+  /** A failure here would hide that of the run. `finish` tries again. */
+  async beforeRelease(): Promise<void> {
+    if (!this.session.signal.aborted) await this.#checkpoint(false).catch(() => {})
+    this.#locked = []
+  }
+
+  /** Stores what the work has changed after its last lock. `isDone`: it has succeeded. */
+  async finish(isDone: boolean): Promise<void> {
+    const { local, replica } = this.#parts
+    // Other commands that change no host have not compared the hosts with all of the inventory.
+    if (isDone && this.#command === 'up' && this.#isInventoryNew()) this.#records = 'always'
+    const completes = isDone && this.isApplying && this.obstacle === undefined
+    const isDue = this.#hasChanged() || (completes && (replica.hasUnstored() || this.#isLacking()))
+    if (isDue)
+      await (this.obstacle === undefined
+        ? withLocks(this.session, () => this.#checkpoint(true))
+        : this.#checkpoint(true))
+    if (this.#endTurn !== undefined) await local.update({ busy: undefined })
+    if (this.#stored !== undefined) this.#report(this.#stored)
+  }
+
+  close(): void {
+    this.#endTurn?.()
+  }
+
+  #report({ id, serial }: Entry): void {
+    const { emit } = this.session
+    const nodes = this.#nodes()
+    const holders = nodes.filter((name) => this.#parts.replica.held.get(name) === id)
+    emit({ type: 'note', message: `stored the shared state ${serial} on ${holders.join(', ')}`, stateChanged: true })
+    if (holders.length > nodes.length / 2) return
+    emit({
+      type: 'warning',
+      code: 'state-minority',
+      message: `only ${holders.length} of ${nodes.length} hosts have the newest shared state, so another controller may not find it`,
+      next: ['when the others are back: etcd-deploy up'],
+    })
+  }
+
+  /** Hosts change in parallel, and each asks first. */
+  #checkpoint(isChanging: boolean): Promise<void> {
+    const turn = this.#queue.then(() => this.#storeIfDue(isChanging))
+    this.#queue = turn.catch(() => {})
+    return turn
+  }
+
+  /** `isChanging`: the run has passed its checks. Before that, it stores only what it has changed itself. */
+  async #storeIfDue(isChanging: boolean): Promise<void> {
+    const { local, replica } = this.#parts
+    const hosts = this.#nodes().filter((name) => this.#locked.includes(name))
+    const hasChanged = this.#hasChanged()
+    try {
+      if (this.obstacle !== undefined && hasChanged) throw this.obstacle
+      if (this.obstacle !== undefined || (hosts.length === 0 && this.#locked.length > 0)) return
+      if (hasChanged || (isChanging && this.isApplying && replica.hasUnstored())) await this.#store(hosts)
+      else if (isChanging) await replica.spread(hosts)
+    } catch (error) {
+      if (this.session.signal.aborted) throw error
+      // The changes may reach a host or a client now, so they must never be dropped.
+      await local.update({ busy: undefined }).catch(() => {})
+      this.#tolerate(error)
+    }
+  }
+
+  async #store(hosts: readonly string[]): Promise<void> {
+    const { local, replica } = this.#parts
+    const own: AppliedInventory = { ...this.#inventory, by: author(), at: new Date().toISOString() }
+    const inventory = (this.#recordsInventory() ? undefined : replica.base?.inventory) ?? own
+    const state = await replica.store(hosts, inventory)
+    this.#stored = state
+    this.#baseId = state.id
+    this.#filesBefore = digestsOf(state.files)
+    if (inventory === own) await local.update({ agreed: { meaning: meaningOf(own), spelling: spellingOf(own) } })
+    if (this.isApplying) await local.update({ busy: 'run' })
+  }
+
+  /** Whether this run has something to store. */
+  #hasChanged(): boolean {
+    const { local, replica } = this.#parts
+    const files = local.files()
+    if (newestRevision(files.keys()) === 0) return false
+    if (this.#recordsInventory()) return true
+    // Another run on this controller may have stored the change.
+    return !isDeepStrictEqual(digestsOf(files), this.#filesBefore) && replica.hasUnstored()
+  }
+
+  #recordsInventory(): boolean {
+    const applied = this.#parts.replica.base?.inventory
+    return this.#records === 'always' && (applied === undefined || spellingOf(applied) !== spellingOf(this.#inventory))
+  }
+
+  /** Two controllers with different logins in their inventories must not store a state in turns, with nothing else to do. */
+  #isInventoryNew(): boolean {
+    const { base, agreed } = this.#parts.local.position()
+    if (base === undefined || meaningOf(base.inventory) !== meaningOf(this.#inventory)) return true
+    return agreed !== undefined && agreed.spelling !== spellingOf(this.#inventory)
+  }
+
+  #nodes(): string[] {
+    return this.cluster.nodes.map(({ name }) => name)
+  }
+
+  /** Whether a host that has answered has an older state or none. */
+  #isLacking(): boolean {
+    const { base, held } = this.#parts.replica
+    return base !== undefined && this.#nodes().some((name) => held.has(name) && held.get(name) !== base.id)
+  }
+
+  async #unlessRescue(work: () => Promise<unknown>): Promise<void> {
+    if (this.obstacle === undefined) await work().catch((error: unknown) => this.#tolerate(error))
+  }
+
+  #tolerate(error: unknown): void {
+    if (!this.isRescue || !(error instanceof DeployError) || this.session.signal.aborted) throw error
+    this.obstacle = error
+    warnOfObstacle(this.session, error)
+  }
+}
+
+export function warnOfObstacle({ emit }: Pick<Session, 'emit'>, error: DeployError): void {
+  const { message, next, ...rest } = warningOf(error)
+  const lines = error.answered?.split('\n') ?? []
+  emit({ type: 'warning', ...rest, message: `only the local pki/ is used: ${message}`, next: [...lines, ...next] })
+}

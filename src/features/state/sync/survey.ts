@@ -1,0 +1,73 @@
+import { DeployError, exitCode } from '../../../base/errors.ts'
+import { digestOf } from '../files.ts'
+import type { Opened } from '../format/stored.ts'
+import type { Vault } from '../format/vault.ts'
+import { includes, type Lineage } from '../history.ts'
+
+/** The ID of the state on each host that has answered. Undefined if it has none. */
+export type Holdings = Map<string, string | undefined>
+
+/** The files on the hosts. */
+export interface Shelves {
+  download(host: string): Promise<Buffer>
+  /** Replaces the file completely or not at all, and only if it still has the ID `expected`. */
+  upload(host: string, sealed: Buffer, expected: string | undefined): Promise<void>
+}
+
+export interface Survey {
+  /** The states that the controller did not know. */
+  opened: Opened[]
+  /** Hosts whose file has another passphrase. */
+  locked: string[]
+  /** Hosts whose file is not a state of this cluster. */
+  damaged: string[]
+}
+
+export interface Surveying {
+  cluster: string
+  shelves: Pick<Shelves, 'download'>
+  vault: Pick<Vault, 'open'>
+}
+
+/** Downloads and opens each state that is not among `known` and their ancestors. Corrects `held` if a host has got another one meanwhile. */
+export async function survey(
+  { cluster, shelves, vault }: Surveying,
+  held: Holdings,
+  known: readonly Lineage[],
+): Promise<Survey> {
+  const opened: Opened[] = []
+  const unreadable = new Map<string | undefined, 'locked' | 'damaged'>()
+  const isKnown = (id: string | undefined): boolean =>
+    id === undefined || [...known, ...opened].some((state) => includes(state, id))
+  // The most frequent state is usually the newest, and its history explains the others.
+  const groups = [...Map.groupBy(held.keys(), (host) => held.get(host)).values()]
+  for (const host of groups.toSorted((one, other) => other.length - one.length).flat()) {
+    if (isKnown(held.get(host)) || unreadable.has(held.get(host))) continue
+    const sealed = await shelves.download(host)
+    held.set(host, digestOf(sealed))
+    const state = await vault.open(sealed)
+    if (typeof state !== 'string' && state.cluster === cluster) opened.push(state)
+    else unreadable.set(digestOf(sealed), state === 'locked' ? state : 'damaged')
+  }
+  const hostsWith = (verdict: 'locked' | 'damaged'): string[] =>
+    [...held].flatMap(([host, id]) => (!isKnown(id) && unreadable.get(id) === verdict ? [host] : []))
+  return { opened, locked: hostsWith('locked'), damaged: hostsWith('damaged') }
+}
+
+/** A file with another passphrase may be the newest state. It is ignored only if most of the `size` hosts have a state that opens. */
+export function refuseLocked({ locked, damaged }: Survey, held: Holdings, size: number): void {
+  const readable = [...held.values()].filter((id) => id !== undefined).length - locked.length - damaged.length
+  if (locked.length > 0 && readable <= size / 2) throw wrongPassphrase(`on ${locked.join(', ')}`)
+}
+
+export function wrongPassphrase(where: string): DeployError {
+  return new DeployError({
+    code: 'passphrase-wrong',
+    message: `wrong passphrase: it does not open the shared state ${where}`,
+    next: [
+      'check it for typing errors and spaces; another administrator may have changed it',
+      'if it is lost, set a new one and store the files of a controller again: etcd-deploy state resolve --keep local',
+    ],
+    exitCode: exitCode.usage,
+  })
+}

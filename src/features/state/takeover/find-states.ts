@@ -1,0 +1,148 @@
+import { basename, resolve } from 'node:path'
+
+import { DeployError, refusedError, usageError } from '../../../base/errors.ts'
+import { sharedStatePath, sharedStatePattern } from '../../../etcd/shared-state-path.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import { parseJump } from '../../../inventory/jump-text.ts'
+import { examineInventory } from '../../../inventory/resolve.ts'
+import { commandTimeout } from '../../../inventory/timeouts.ts'
+import { closeAll, connectToAll } from '../../../session/connect.ts'
+import { answersOf, type Raw } from '../../../session/inventory/answers.ts'
+import type { Opened } from '../format/stored.ts'
+import { headsOf } from '../history.ts'
+import { HostShelves } from '../hosts/shelves.ts'
+import { refuseLocked, survey, wrongPassphrase, type Holdings } from '../sync/survey.ts'
+import { resolved } from './resolved.ts'
+import type { Takeover } from './session.ts'
+
+export interface Found {
+  /** All states that were read, the newest first. */
+  states: [Opened, ...Opened[]]
+  /** Of the hosts in the inventory of the newest one. */
+  held: Holdings
+  nodes: string[]
+}
+
+/** Reads the state on one host, and then on all hosts of its inventory, until none has a newer one. Runs no code from any of them. */
+export async function findStates(takeover: Takeover, address: string, sudo: string | undefined): Promise<Found> {
+  const { host, port } = parseJump(address)
+  const login = await loginOf(takeover, address, sudo)
+  const only = { cluster: 'found', version: '3.6.16', nodes: { host: { address: host } } }
+  const first = await firstState(
+    takeover,
+    host,
+    resolved({ ...only, ssh: { ...login, ...(port && { port }) } }, place()),
+  )
+  let all = [first]
+  for (let newest = first; ;) {
+    const cluster = resolved(withLogin(newest.inventory.value, login), place())
+    const { opened, held } = await statesOn(takeover, cluster, all)
+    all = [...all, ...opened]
+    const [head = newest] = headsOf(all)
+    const nodes = cluster.nodes.map(({ name }) => name)
+    if (head === newest || hostsText(head) === hostsText(newest))
+      return { states: [head, ...all.filter((each) => each !== head)], held, nodes }
+    newest = head
+  }
+}
+
+async function firstState(takeover: Takeover, address: string, stand: Cluster): Promise<Opened> {
+  const { options, vault, signal } = takeover
+  const nodes = stand.nodes.map((node) => ({ ...node, name: address }))
+  const connections = await connectToAll({ ...stand, nodes }, undefined, takeover)
+  try {
+    const shelvesFor = (path: string): HostShelves =>
+      new HostShelves({ connections, signal, timeoutMs: commandTimeout(stand) }, path)
+    const list = { text: `for file in ${sharedStatePattern}; do [ ! -f "$file" ] || echo "$file"; done` }
+    const paths = (await shelvesFor('').run(address, 'look for a shared state', list)).split('\n').filter(Boolean)
+    const [path, other] = paths.filter((each) => [undefined, basename(each, '.age')].includes(options.cluster))
+    const names = paths.map((each) => basename(each, '.age')).join(', ')
+    if (path === undefined && paths.length === 0)
+      throw new DeployError({
+        code: 'state-missing',
+        message: 'this host has no shared state',
+        host: address,
+        tried: `list ${sharedStatePattern}`,
+        next: [
+          'try another host of the cluster',
+          'a cluster has one only if its inventory has state: docs/shared-state.md',
+        ],
+      })
+    if (path === undefined || other !== undefined)
+      throw usageError(`${address} has the shared state of: ${names}`, 'choose one with --cluster NAME')
+    const state = await vault.open(await shelvesFor(path).download(address))
+    if (state === 'locked') throw wrongPassphrase(`on ${address}`)
+    if (state !== 'damaged' && state.cluster === basename(path, '.age')) return state
+    throw refusedError({
+      message: 'the shared state on this host is damaged or forged',
+      host: address,
+      next: 'fetch it from another host of the cluster',
+    })
+  } finally {
+    closeAll(connections)
+  }
+}
+
+async function statesOn(
+  takeover: Takeover,
+  cluster: Cluster,
+  known: readonly Opened[],
+): Promise<{ opened: Opened[]; held: Holdings }> {
+  const { emit, vault, signal } = takeover
+  const connections = await connectToAll(cluster, undefined, takeover)
+  try {
+    const shelves = new HostShelves(
+      { connections, signal, timeoutMs: commandTimeout(cluster) },
+      sharedStatePath(cluster),
+    )
+    const held = await shelves.readIds()
+    const found = await survey({ cluster: cluster.name, shelves, vault }, held, known)
+    refuseLocked(found, held, cluster.nodes.length)
+    for (const [host, each] of connections) {
+      const why = each.kind === 'unreachable' ? `: ${each.error.message}` : ''
+      if (!held.has(host)) emit({ type: 'warning', host, message: `could not read its shared state${why}` })
+    }
+    for (const host of [...found.locked, ...found.damaged]) {
+      emit({ type: 'warning', host, message: 'its copy of the shared state does not open, and is ignored' })
+      held.delete(host)
+    }
+    return { opened: found.opened, held }
+  } finally {
+    closeAll(connections)
+  }
+}
+
+/** The `ssh` of an inventory, from the flags that `init` has too. */
+async function loginOf({ options }: Takeover, address: string, sudo: string | undefined): Promise<Raw> {
+  const { host, user = options.user } = parseJump(address)
+  const given = { ...(user && { user }), ...(options.key && { key: options.key }), ...(sudo && { sudo }) }
+  const problemsOf = (raw: Raw) => {
+    const found = examineInventory(raw, { file: place(), connects: true })
+    return found.kind === 'wrong' ? found.problems : []
+  }
+  const context = { file: place(), ask: undefined, problemsOf, print: () => {} }
+  const raw = await answersOf({ ...given, cluster: 'found', etcd: '3.6.16', nodes: host }, context)
+  return (raw['ssh'] ?? {}) as Raw
+}
+
+/** The key in the inventory is that of another administrator. Without `--key`, the usual keys of this one are tried. */
+function withLogin(value: Raw, login: Raw): Raw {
+  const replaced = (ssh: unknown): Raw => {
+    const { key: _, passphrase: __, ...rest } = (ssh ?? {}) as Raw
+    return { ...rest, ...login }
+  }
+  const nodes = Object.entries(value['nodes'] as Record<string, Raw>)
+  return {
+    ...value,
+    ssh: replaced(value['ssh']),
+    nodes: Object.fromEntries(nodes.map(([name, node]) => [name, { ...node, ssh: replaced(node['ssh']) }])),
+  }
+}
+
+function hostsText({ inventory: { value } }: Opened): string {
+  return JSON.stringify([value['nodes'], value['ssh'], value['service']])
+}
+
+function place(): string {
+  return resolve('inventory.ts')
+}

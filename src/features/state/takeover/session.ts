@@ -1,0 +1,75 @@
+import { homedir } from 'node:os'
+
+import { usageError, type ExitCode } from '../../../base/errors.ts'
+import type { Emit } from '../../../engine/events.ts'
+import type { RevealSecret, SecretSource } from '../../../inventory/model.ts'
+import { secretSource } from '../../../inventory/secret-source.ts'
+import { onInterrupt } from '../../../session/interrupt.ts'
+import { secretIn } from '../../../session/inventory/answers.ts'
+import { givenFlags, type CommonOptions } from '../../../session/options.ts'
+import { toExitCode } from '../../../session/print-error.ts'
+import { secretReader } from '../../../session/secrets.ts'
+import { createAsk, type AskPerson } from '../../../ui/ask.ts'
+import { openRenderer } from '../../../ui/renderer.ts'
+import { vaultOf, type Vault } from '../format/vault.ts'
+import { lendPassphrase } from '../run/parts.ts'
+
+export interface TakeoverOptions extends CommonOptions {
+  /** `prompt`, `env:NAME` or `file:PATH`. */
+  passphrase?: string
+  cluster?: string
+  user?: string
+  key?: string
+}
+
+/** A running command that has no inventory yet. */
+export interface Takeover {
+  command: string
+  options: TakeoverOptions
+  emit: Emit
+  ask: AskPerson
+  reveal: RevealSecret
+  signal: AbortSignal
+  vault: Vault
+}
+
+export function withTakeover(
+  command: string,
+  options: TakeoverOptions,
+  work: (takeover: Takeover) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  return toExitCode(options, async () => {
+    if (options.inventory !== undefined)
+      throw usageError('this command writes the inventory into the current directory, so it takes no -i')
+    const usual = (process.env[usualVariable] ?? '') === '' ? 'prompt' : `env:${usualVariable}`
+    const source = sourceOf('--passphrase', options.passphrase ?? usual, 'passphrase of the shared state')
+    const interruption = new AbortController()
+    const { signal } = interruption
+    const stopListening = onInterrupt(interruption)
+    const renderer = await openRenderer(options.json === true ? 'json' : 'plain', options.verbose)
+    const ask = createAsk({ given: givenFlags(options), signal, aside: renderer.aside })
+    const reveal = secretReader(ask)
+    const instead = `set ${usualVariable}, or add --passphrase file:PATH`
+    let passphrase: ReturnType<RevealSecret> | undefined
+    const read = (): ReturnType<RevealSecret> =>
+      (passphrase ??= source.from === 'prompt' ? ask.secret(source.label, instead) : reveal(source))
+    lendPassphrase(read)
+    try {
+      return await work({ command, options, emit: renderer.emit, ask, reveal, signal, vault: vaultOf(read, '') })
+    } catch (error) {
+      throw signal.aborted ? signal.reason : error
+    } finally {
+      await renderer.close()
+      stopListening()
+    }
+  })
+}
+
+/** Reads the value of an option that names the source of a secret. The error never shows it, as it may be the secret itself. */
+export function sourceOf(flag: string, text: string, label: string): SecretSource {
+  const source = secretSource(secretIn(text), label, { home: homedir(), folder: process.cwd() })
+  if (source !== undefined) return source
+  throw usageError(`${flag} takes the source of the passphrase: prompt, env:NAME or file:PATH`)
+}
+
+const usualVariable = 'ETCD_STATE_PASSPHRASE'

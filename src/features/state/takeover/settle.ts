@@ -1,0 +1,75 @@
+import { existsSync } from 'node:fs'
+import { relative } from 'node:path'
+
+import { usageError } from '../../../base/errors.ts'
+import { pathText } from '../../../inventory/describe.ts'
+import { secretText } from '../../../inventory/explain/entry.ts'
+import type { Cluster, SecretSource } from '../../../inventory/model.ts'
+import { examineInventory } from '../../../inventory/resolve.ts'
+import { loadCluster } from '../../../session/load-cluster.ts'
+import type { Opened } from '../format/stored.ts'
+import { entryText } from '../history.ts'
+import { meaningOf, spellingOf, writtenInventory } from '../inventory.ts'
+import { partsOf, reportFetched } from '../run/parts.ts'
+import type { Holdings } from '../sync/survey.ts'
+import type { Takeover } from './session.ts'
+import { writeInventory, type Wishes } from './write-inventory.ts'
+
+/** Makes the current directory a controller with these states, the first of which is the newest. Returns its cluster. */
+export async function settle(
+  takeover: Takeover,
+  states: readonly [Opened, ...Opened[]],
+  wishes: Wishes,
+  held: Holdings = new Map(),
+): Promise<Cluster> {
+  const { emit, reveal, vault, command } = takeover
+  const [newest] = states
+  const { file, isNew } = await writeInventory(newest.inventory, wishes, emit)
+  const { cluster, state } = await loadCluster(file, reveal, { connects: false })
+  if (cluster.name !== newest.cluster)
+    throw usageError(`${file} describes the cluster ${cluster.name}, not ${newest.cluster}`, 'use an empty directory')
+  const { local, replica } = partsOf({ ...takeover, cluster, state, connections: new Map() }, command, vault)
+  for (const [host, id] of held) replica.held.set(host, id)
+  const fetched = await replica.fetch(states)
+  reportFetched(emit, fetched)
+  if (fetched === undefined && replica.base !== undefined)
+    emit({ type: 'note', message: `this directory already has the shared ${entryText(replica.base)}` })
+  if (isNew)
+    await local.update({
+      agreed: { meaning: meaningOf(newest.inventory), spelling: spellingOf(writtenInventory(cluster)) },
+    })
+  const lines = needsOf(cluster)
+  if (lines.length > 0)
+    emit({ type: 'note', message: 'the inventory still needs these secrets and files, which are in no state:', lines })
+  return cluster
+}
+
+/** The value of `-i` for this inventory. Undefined if commands find it by themselves. */
+export function inventoryOption({ file }: Cluster): string | undefined {
+  const name = relative('', file)
+  return /^((inventory|etcd-deploy\.config)\.m?[jt]s|inventory\.json)$/.test(name) ? undefined : name
+}
+
+function needsOf(cluster: Cluster): string[] {
+  const { state, file, binaries } = cluster
+  const examined = examineInventory(state?.declared, { file, connects: true })
+  const keys =
+    examined.kind === 'wrong' ? examined.problems.map(({ path, reason }) => `${pathText(path)}: ${reason}`) : []
+  const secrets = sourcesIn({ ...cluster, state: state?.passphrase }).flatMap((source) => {
+    if (source.from === 'prompt') return [`${source.label} (asked for)`]
+    const isAtHand = source.from === 'env' ? (process.env[source.name] ?? '') !== '' : existsSync(source.path)
+    return isAtHand ? [] : [secretText(source)]
+  })
+  const programs = ('kind' in binaries ? [binaries] : Object.values(binaries)).flatMap((source) =>
+    (source.kind === 'file' || source.kind === 'folder') && !existsSync(source.path)
+      ? [`binaries: ${source.path}`]
+      : [],
+  )
+  return [...new Set([...secrets, ...keys, ...programs])].map((line) => `  ${line}`)
+}
+
+function sourcesIn(value: unknown): SecretSource[] {
+  if (typeof value !== 'object' || value === null) return []
+  const isSource = 'from' in value && ['prompt', 'env', 'file'].includes(value.from as string)
+  return isSource ? [value as SecretSource] : Object.values(value).flatMap(sourcesIn)
+}

@@ -1,0 +1,53 @@
+import type { ExitCode } from '../base/errors.ts'
+import type { Cluster } from '../inventory/model.ts'
+import { features } from './feature.ts'
+import type { ChangeOptions } from './options.ts'
+import type { Session } from './session.ts'
+
+/** What a feature does if the inventory has `state`. The session of a cluster without it never loads this. */
+export interface SharesState {
+  /** Fetches a newer state before `work`, and stores what that changes. `work` may be called again if it has only read the hosts. */
+  around(session: Session, run: SharedRun, work: (session: Session) => Promise<ExitCode>): Promise<ExitCode>
+  /** Only fetches a newer state. Its problems are warnings. */
+  fetch(session: FetchingSession): Promise<void>
+}
+
+export interface SharedRun {
+  command: string
+  options: ChangeOptions
+}
+
+export type FetchingSession = Pick<Session, 'cluster' | 'state' | 'connections' | 'emit' | 'reveal' | 'signal'>
+
+/** The shared state during one run. */
+export interface Sharing {
+  /**
+   * Called before a run makes the hosts match the inventory: all of it, or only its certificates. Refuses if the state could not be stored,
+   * and asks before the run undoes the inventory of another administrator.
+   */
+  beforeApplying(part: 'all' | 'certificates'): Promise<void>
+  /** Reports that the command has edited the inventory. */
+  inventoryEdited(cluster: Cluster): void
+  /** Holds the locks while `work` changes `pki/`, and stores the result. Refuses first if it could not be stored. */
+  changing<T>(work: () => Promise<T>): Promise<T>
+}
+
+export async function withSharedState(
+  session: Session,
+  run: SharedRun,
+  work: (session: Session) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  return (await sharerOf(session.cluster))?.around(session, run, work) ?? work(session)
+}
+
+/** For commands that connect without `withSession`. */
+export async function fetchSharedState(session: FetchingSession): Promise<void> {
+  await (await sharerOf(session.cluster))?.fetch(session)
+}
+
+async function sharerOf({ state }: Cluster): Promise<SharesState | undefined> {
+  if (state === undefined) return undefined
+  return features()
+    .find(({ sharesState }) => sharesState !== undefined)
+    ?.sharesState?.()
+}

@@ -1,0 +1,124 @@
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { describe, expect, test } from 'vitest'
+import { meaningOf } from '../../../../src/features/state/inventory.ts'
+import { offeredState } from '../../../../src/session/inventory/offer-state.ts'
+import { newestCopy } from '../../../../src/features/state/takeover/copies.ts'
+import { resolved } from '../../../../src/features/state/takeover/resolved.ts'
+import { temporaryFolder } from '../../pki/openssl.ts'
+import { hostNames, inventory, quickVault, twoControllers, value } from './controllers.ts'
+
+test('the meaning of an inventory leaves out what belongs to one controller', () => {
+  const meaning = (more: object): string => meaningOf({ ...inventory, value: { ...value, ...more } })
+  const own = {
+    ssh: { user: 'ben' },
+    binaries: { file: 'etcd.tar.gz' },
+    tls: { pki: { dir: '~/pki' } },
+    state: { passphrase: 'prompt' },
+  }
+  expect(meaning(own)).toBe(meaning({}))
+  expect(meaning({ auth: { root: { password: 'prompt' } } })).toBe(
+    meaning({ auth: { root: { password: { env: 'ROOT' } } } }),
+  )
+  expect(meaning({ settings: { 'log-level': 'warn' } })).not.toBe(meaning({}))
+})
+
+test('inventories with state are equal if they mean the same, so that commands can verify their edits', () => {
+  const [one, other] = [value, { ...value, tls: { mode: 'mutual' } }].map((raw) => resolved(raw, '/etc/inventory.ts'))
+  expect(isDeepStrictEqual(one, other) && JSON.stringify(one) === JSON.stringify(other)).toBe(true)
+})
+
+test('init and adopt take the source of the passphrase from a flag or an answer, and never repeat a wrong one', async () => {
+  const printed: string[] = []
+  const answers = ['my secret', 'y']
+  const ask = { text: async () => answers.shift() ?? '' }
+  const offered = (options: { state?: string }) => offeredState(options, ask, (line) => void printed.push(line))
+  expect(await offered({})).toEqual({ state: value.state })
+  expect(await offered({})).toEqual({})
+  expect(await offered({ state: 'file:secret' })).toEqual({ state: { passphrase: { file: 'secret' } } })
+  await expect(offered({ state: 'my secret' })).rejects.toThrow(
+    /^--state takes yes, no, or the source of the passphrase: [^y]*$/,
+  )
+  expect(printed).toEqual([expect.not.stringContaining('my secret')])
+})
+
+describe('the inventory in a new directory', () => {
+  const main = (nodes: string): string => `import { version } from '../common.ts'
+export default { cluster: 'prod', version, nodes: ${nodes}, ssh: { user: 'ana' }, state: { passphrase: 'prompt' } }
+`
+  const imported = {
+    'common.ts': "export { version } from './version.ts'\n",
+    'version.ts': "export const version = '3.6.16'\n",
+  }
+  const literal = main("{ node1: { address: '192.0.2.1' } }")
+
+  function copied(files: Record<string, string>, wishes: object, present: Record<string, string> = {}) {
+    const [from, to] = [folderWith(files), folderWith(present)]
+    const args = [
+      join(import.meta.dirname, 'copy-inventory.ts'),
+      join(from, 'prod/inventory.ts'),
+      JSON.stringify(wishes),
+    ]
+    const output = execFileSync(process.execPath, args, { cwd: to, encoding: 'utf8' })
+    return { output, read: (name: string): string => readFileSync(join(to, name), 'utf8') }
+  }
+
+  test('has the files that it imports, also through others and from above, and the new login and addresses', () => {
+    const { read } = copied(
+      { ...imported, 'prod/inventory.ts': literal },
+      { user: 'ben', addresses: { node1: '192.0.2.9' } },
+    )
+    expect(read('prod/inventory.ts')).toBe(literal.replace('ana', 'ben').replace('.2.1', '.2.9'))
+    expect(read('version.ts')).toBe(imported['version.ts'])
+  })
+
+  test('gets its values as JSON beside it, if it reads a file that the state lacks', () => {
+    const nodes = "JSON.parse(process.getBuiltinModule('fs').readFileSync(import.meta.dirname + '/nodes.txt', 'utf8'))"
+    const files = {
+      ...imported,
+      'prod/inventory.ts': main(nodes),
+      'prod/nodes.txt': '{"node1":{"address":"192.0.2.1"}}',
+    }
+    const { output, read } = copied(files, {})
+    expect(output).toMatch(/cannot be used here[^]*prod.values.json\n$/)
+    expect(JSON.parse(read('prod/prod.values.json'))).toMatchObject({ nodes: { node1: { address: '192.0.2.1' } } })
+  })
+
+  test('overwrites no file', () => {
+    const present = { 'prod/inventory.ts': 'mine', 'version.ts': 'mine' }
+    const { output, read } = copied({ ...imported, 'prod/inventory.ts': literal }, { user: 'ben' }, present)
+    expect(Object.keys(present).map(read)).toEqual(['mine', 'mine'])
+    expect(output).toContain('version.ts differs')
+  })
+})
+
+test('among off-site copies the highest serial wins, and a newer copy that does not open needs a yes', async () => {
+  const { ana } = await twoControllers()
+  const older = await ana.change(() => ana.issue('one'))
+  const newer = await ana.change(() => ana.issue('two'))
+  const locked = await ana.connect().store(hostNames, inventory, await quickVault('two').newKey())
+  const name = (day: number): string => `prod-2026-11-${day}T06-00-00Z-node1.state.age`
+  const newest = (files: Record<string, Buffer>, isConfirmed = false) =>
+    newestCopy(
+      { options: {}, vault: quickVault(), ask: { confirm: async () => isConfirmed } as never, emit: () => {} },
+      folderWith({ ...files, 'prod-2026-11-20T06-00-00Z-node1.db': '' }),
+    )
+  const files = { [name(20)]: locked.sealed, [name(21)]: newer.sealed, [name(22)]: older.sealed }
+  expect((await newest(files)).id).toBe(newer.id)
+  await expect(newest({ ...files, [name(23)]: locked.sealed })).rejects.toThrow('the newest copies do not open')
+  expect((await newest({ ...files, [name(23)]: locked.sealed }, true)).id).toBe(newer.id)
+  await expect(newest({ [name(23)]: locked.sealed })).rejects.toMatchObject({ code: 'passphrase-wrong' })
+  await expect(newest({ ...files, [`test-${name(20)}`]: older.sealed })).rejects.toThrow('has the states of')
+  await expect(newest({})).rejects.toMatchObject({ code: 'state-missing' })
+})
+
+function folderWith(files: Record<string, string | Buffer>): string {
+  const folder = temporaryFolder()
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), content)
+  }
+  return folder
+}
