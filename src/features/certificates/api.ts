@@ -4,6 +4,7 @@ export { checkPeerIsolation, isPeerIsolationDue, preparePeerIsolation } from './
 export { connectedClients } from './connected-clients.ts'
 export { provePeerIsolation } from './peers/verify.ts'
 export type { CertificateRequestStatus } from './signer/status.ts'
+export { allSignedBy } from './signer/wanted.ts'
 export { dueForRenewal } from './rotate/expiring.ts'
 export { renewDue } from './rotate/renew.ts'
 export type { CertificateDue } from './status.ts'

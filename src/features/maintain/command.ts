@@ -13,10 +13,11 @@ import { currentStatus, type ClusterStatus } from '../status/api.ts'
 import { dueLines, dueWork, withoutNews, type Due } from './due.ts'
 import { findingsOf, type Facts, type MaintainFinding } from './findings.ts'
 import { newestRecord, nextRecord, writeRecord, type LastRun } from './last-run.ts'
-import { proveAccess } from './prove.ts'
+import { proveAccess, proveSigner } from './prove.ts'
 
 export interface MaintainOptions extends CommonOptions {
   dryRun?: true
+  trySigner?: true
   /** The interval of the schedule, in seconds. */
   every?: number
 }
@@ -69,6 +70,7 @@ async function maintainCluster(
   const lines = dueLines(due)
   if (options.dryRun === true) {
     await proveAccess(session, store, before)
+    if (options.trySigner === true) await proveSigner(session, store, before)
     for (const line of lines) emit({ type: 'note', message: `due: ${line}` })
     if (lines.length === 0) emit({ type: 'note', message: 'nothing is due' })
     return report(session, options, due, { ...before, cluster, local, store, left: due })
@@ -80,8 +82,8 @@ async function maintainCluster(
     if (failed.length > 0) emit({ type: 'warning', host: failed.join(', '), message: 'this run could not be recorded' })
   }
   const errors = another === undefined ? await doWork(session, options, renewed, due) : [another]
-  const locked = errors.find(({ code }) => code === 'cluster-locked' || code === 'state-changed')
-  if (locked !== undefined) {
+  const [locked] = errors
+  if (locked?.code === 'cluster-locked' || locked?.code === 'state-changed') {
     await record('locked')
     if (lines.length > 0) throw locked
     emit({ type: 'note', message: 'another run is changing this cluster, and nothing is due' })

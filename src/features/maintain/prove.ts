@@ -2,6 +2,7 @@ import { combineErrors, DeployError } from '../../base/errors.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { refuseUnwritable } from '../../pki/writable.ts'
 import type { Session } from '../../session/session.ts'
+import { allSignedBy } from '../certificates/api.ts'
 import type { CurrentStatus } from '../status/api.ts'
 
 /** Throws unless this run has all that a renewal needs, months before the first one is due: logins, passphrases, a writable `pki/`. */
@@ -28,4 +29,11 @@ export async function proveAccess(
   if (cluster.tls.mode === 'off') return
   refuseUnwritable(store.folder, 'certificates')
   await store.proveKey()
+}
+
+/** Lets the program of `tls.signer` sign one certificate, whose key is not kept. Only that shows whether it finds its own secrets. */
+export async function proveSigner({ cluster }: Session, store: PkiStore, { observed }: CurrentStatus): Promise<void> {
+  const ca = store.signerCa()
+  if (ca === undefined || store.signing.isByHand) return
+  await store.signing.sign(allSignedBy(ca, cluster, store, observed).slice(0, 1), ca)
 }

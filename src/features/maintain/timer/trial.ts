@@ -21,7 +21,7 @@ export async function runTrial(job: Job, units: Units | undefined): Promise<Main
   )
 }
 
-const trialOptions = ['--dry-run', '--json']
+const trialOptions = ['--dry-run', '--try-signer', '--json']
 
 /** Starts a temporary copy of the service. `systemd-run` would need a D-Bus of the user, which many servers lack. */
 async function inSystemd(job: Job, units: Units): Promise<Output> {
