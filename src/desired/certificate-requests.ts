@@ -15,7 +15,7 @@ import { memberLeafName } from './certificate-names.ts'
 import { sourceAddresses, sourcesTowards } from '../observe/certificate-addresses.ts'
 import type { ReachedHost } from '../observe/state.ts'
 import { clientSubject } from './client-certificate.ts'
-import { isServerCaApart, serverChain } from './signed-certificates.ts'
+import { admittedAsClients, isServerCaApart, serverChain } from './signed-certificates.ts'
 
 export type NamedRequest = Omit<LeafRequest, 'notBefore'> & {
   name: string
@@ -224,8 +224,7 @@ export function certificateFiles(
 
 export function trustBundles(store: PkiStore | undefined): { client: Uint8Array; peer: Uint8Array } {
   if (store === undefined) return { client: standIn('CA bundle'), peer: standIn('CA bundle') }
-  const { client, peer } = store.trust()
-  return { client: Buffer.from(bundleOf(client)), peer: Buffer.from(bundleOf(peer)) }
+  return { client: Buffer.from(bundleOf(admittedAsClients(store))), peer: Buffer.from(bundleOf(store.trust().peer)) }
 }
 
 type Rights = Pick<DesiredFile, 'mode' | 'owner' | 'group'>

@@ -25,7 +25,7 @@ import type { CaTarget, StageTarget } from './state.ts'
 import { differsFromSigner } from '../pki/signer/differs.ts'
 import { isSignerOf } from '../pki/signer/issuing-ca.ts'
 import { labelOf } from '../pki/signer/request.ts'
-import { fitOf, isSignedElsewhere, lacksNeeded, narrowedRequest } from './signed-certificates.ts'
+import { asRequested, fitOf, isSignedElsewhere, lacksNeeded, narrowedRequest } from './signed-certificates.ts'
 
 export interface PkiOptions {
   cluster: Cluster
@@ -95,10 +95,13 @@ export class ClusterPki {
           return store.canSign(request.kind) && (request.kind !== 'client' || request.name === adminName)
             ? [request]
             : []
+        if (store.signing.isByHand && isSignedElsewhere(store, request))
+          return store.hasAnswer(request) ? [request] : []
         if (!asksFor(renewal, leaf, about)) return []
+        const before = asRequested(leaf)
         const ca = store.ca(store.generation, request.kind)
-        const isEdited = leaf.adopted !== true && reissueReasons(leaf, { ...request, ca, mayName }).length > 0
-        return [isEdited ? asBefore(request, leaf.certificate) : request]
+        const isEdited = leaf.adopted !== true && reissueReasons(before, { ...request, ca, mayName }).length > 0
+        return [isEdited ? asBefore(request, before.certificate) : request]
       })
     return requests.filter((request) => {
       const ca = store.ca(store.generation, request.kind)

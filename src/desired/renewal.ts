@@ -1,8 +1,9 @@
 import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'
-import { daysLeft, isInLastThird } from '../pki/reissue.ts'
+import { daysLeft, isInLastThird, isRequestDue } from '../pki/reissue.ts'
 import type { LeafKind } from '../pki/leaf.ts'
 import type { PkiStore, StoredLeaf } from '../pki/store.ts'
+import { isSignedElsewhere } from './signed-certificates.ts'
 
 /** Selects certificates to renew although they are still valid. */
 export interface Renewal {
@@ -37,7 +38,8 @@ export function isExpiring(
   if (lastThird !== true) return daysLeft(certificate, now) < withinDays
   // The successor of a certificate that ends with its CA would last no longer.
   const gains = store.canSign(kind) && certificate.notAfter < store.ca(store.generation, kind).notAfter
-  return gains && isInLastThird(certificate, now)
+  const isByHand = store.signing.isByHand && isSignedElsewhere(store, { kind })
+  return gains && (isByHand ? isRequestDue : isInLastThird)(certificate, now)
 }
 
 /** The same for the revocation list, which only a renewal of all members renews. */

@@ -41,10 +41,14 @@ export function fitOf(
   // The members of an adopted cluster keep their certificates until the next rotation.
   if (requested === undefined) return 'fits'
   if (request.kind === 'client' && requested.cn !== request.cn) return 'unusable'
-  const { cn, subject, dnsNames, ipAddresses } = requested
-  const asRequested = { ...certificate, name: { ...subject, cn }, dnsNames, ipAddresses, usages: [] }
-  const reasons = reissueReasons({ ...leaf, certificate: asRequested }, { ...request, ca, mayName })
-  return reasons.length > 0 ? 'outdated' : 'fits'
+  return reissueReasons(asRequested(leaf), { ...request, ca, mayName }).length > 0 ? 'outdated' : 'fits'
+}
+
+/** The certificate without what its signer has added or changed. */
+export function asRequested(leaf: StoredLeaf): StoredLeaf {
+  if (leaf.requested === undefined) return leaf
+  const { cn, subject, dnsNames, ipAddresses } = leaf.requested
+  return { ...leaf, certificate: { ...leaf.certificate, name: { ...subject, cn }, dnsNames, ipAddresses, usages: [] } }
 }
 
 /** The certificate of a member's server, with the CAs that a client needs if it trusts only the company's root. */
@@ -56,8 +60,14 @@ export function serverChain(store: PkiStore | undefined, leaf: StoredLeaf | unde
 
 /** Whether a signer signs only the servers, now or on either side of a rotation. Members then reject server certificates as clients. */
 export function isServerCaApart({ pki }: Cluster, store: PkiStore | undefined): boolean {
-  const signed = store === undefined ? [pki.signer?.for] : store.trusted.map((ca) => store.signerCa(ca)?.kinds)
-  return signed.some((kinds) => kinds?.includes('client') === false)
+  return store === undefined ? pki.signer?.for.includes('client') === false : signsOnlyServers(store)
+}
+
+/** The CAs of the client port. If the gateway uses the peer certificate, a separate CA of peers is among them: peers may do everything anyway. */
+export function admittedAsClients(store: PkiStore): Certificate[] {
+  const { client, peer } = store.trust()
+  const further = peer.filter((ca) => !client.some(({ fingerprint }) => fingerprint === ca.fingerprint))
+  return signsOnlyServers(store) ? [...client, ...further] : client
 }
 
 /** etcd's JSON gateway connects to its own member with the server certificate, unless it has another one. The peer certificate is of our CA. */
@@ -65,4 +75,8 @@ export function gatewayVariables(cluster: Cluster, store: PkiStore | undefined):
   if (cluster.tls.mode !== 'mutual' || !isServerCaApart(cluster, store)) return {}
   const { peerCert, peerKey } = layoutOf(cluster)
   return { ETCD_CLIENT_CERT_FILE: peerCert, ETCD_CLIENT_KEY_FILE: peerKey }
+}
+
+function signsOnlyServers(store: PkiStore): boolean {
+  return store.trusted.some((ca) => store.signerCa(ca)?.kinds?.includes('client') === false)
 }

@@ -40,6 +40,11 @@ export function isDue(certificate: Certificate, now: Date, byLifetime = false): 
   return daysLeft(certificate, now) < dueDays && (!byLifetime || msLeft(certificate, now) < lifetimeMs(certificate) / 4)
 }
 
+/** A person's ticket may take weeks, so its request is due 60 days before the certificate expires, or in the last third of a short life. */
+export function isRequestDue(certificate: Certificate, now: Date): boolean {
+  return daysLeft(certificate, now) < 60 && isInLastThird(certificate, now)
+}
+
 /** `maintain` renews a certificate from then on. */
 export function isInLastThird(certificate: Certificate, now: Date): boolean {
   return msLeft(certificate, now) <= lifetimeMs(certificate) / 3

@@ -12,7 +12,7 @@ export async function clientsOf(site: Site): Promise<Clients> {
   if (store === undefined || admin === undefined) throw new Error(`${site.pki} has no admin certificate`)
   return {
     endpoints,
-    tls: { ca: bundleOf(store.trust().server), cert: admin.certificate.pem, key: admin.key.reveal() },
+    tls: { ca: bundleOf(store.clientTrust()), cert: admin.certificate.pem, key: admin.key.reveal() },
   }
 }
 

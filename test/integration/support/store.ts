@@ -22,7 +22,7 @@ export async function clientLeaf(site: Site, name: string, ca?: number): Promise
 /** Returns what a client has if it got its files when it was set up, and nothing since. */
 export async function tlsOf(site: Site, name: string, ca?: number): Promise<Required<Tls>> {
   const { certificate, key } = await clientLeaf(site, name, ca)
-  return { ca: bundleOf((await storeOf(site)).trust().server), cert: certificate.pem, key: key.reveal() }
+  return { ca: bundleOf((await storeOf(site)).clientTrust()), cert: certificate.pem, key: key.reveal() }
 }
 
 /** Reads a file that a pause tells the user to distribute to clients. */

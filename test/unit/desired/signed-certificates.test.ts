@@ -1,14 +1,20 @@
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { ClusterPki, type PkiOptions } from '../../../src/desired/cluster-pki.ts'
-import { gatewayVariables } from '../../../src/desired/signed-certificates.ts'
+import { admittedAsClients, gatewayVariables } from '../../../src/desired/signed-certificates.ts'
 import type { Cluster, Signer } from '../../../src/inventory/model.ts'
 import { signerProblems } from '../../../src/preflight/signer.ts'
 import { openState } from '../../../src/state/state.ts'
 import { cluster, host } from '../observe/samples.ts'
-import { temporaryFolder } from '../pki/openssl.ts'
+import { temporaryFile, temporaryFolder } from '../pki/openssl.ts'
 import { companyCa } from '../pki/signer/company-ca.ts'
-import { signedStore, signerOf } from '../pki/signer/signed-store.ts'
+import { ownCa, signedStore, signerOf } from '../pki/signer/signed-store.ts'
+import { createAdoptedPki } from '../../../src/pki/open.ts'
+import { sampleCa } from '../pki/samples.ts'
+import { inLastThird } from '../../../src/features/certificates/rotate/expiring.ts'
+import { requestExpiring } from '../../../src/features/certificates/signer/due-requests.ts'
+import { readCertificate } from '../../../src/pki/certificate.ts'
+import { loadRequest } from '../../../src/pki/signer/pending.ts'
 
 const ca = companyCa()
 const sample = cluster({ tls: { mode: 'mutual' } })
@@ -73,4 +79,45 @@ test("the gateway has the peer certificate from the first stage of a rotation to
   expect(gatewayVariables(of, store)).toEqual({})
   await store?.beginCa({ from: 'new', key: 'ecdsa-p256', subject: {}, years: 1, notBefore: new Date() })
   expect(gatewayVariables(of, store)).toMatchObject({ ETCD_CLIENT_CERT_FILE: '/etc/etcd/tls/peer.crt' })
+})
+
+test('the client port admits a separate CA of peers only while the gateway needs it', async () => {
+  const cas = [await sampleCa(7), { ...(await sampleCa(8)), kinds: ['peer' as const] }]
+  const found = { cas, leaves: [], formed: { ...formed, formedAt: '' } }
+  const signer = signerOf({ ca: ca.chain, for: ['server'] })
+  const store = await createAdoptedPki(join(temporaryFolder(), 'pki'), 'prod', ownCa, found, undefined, signer)
+  const names = (): unknown[] => admittedAsClients(store).map(({ name }) => name.cn)
+  expect(names()).toEqual(['etcd CA prod 7'])
+  await store.beginCa({ from: 'new', key: 'ecdsa-p256', subject: {}, years: 1, notBefore: new Date() })
+  expect(names()).toEqual(['etcd CA prod 7', 'etcd CA prod 2', 'etcd CA prod 8', 'etcd peer CA prod 2'])
+})
+
+test('an adopted CA without its key leads to the signer if that is another CA', async () => {
+  const found = { cas: [{ ...(await sampleCa(7)), key: undefined }], leaves: [], formed: { ...formed, formedAt: '' } }
+  const signer = signerOf({ ca: ca.chain })
+  const store = await createAdoptedPki(join(temporaryFolder(), 'pki'), 'prod', ownCa, found, undefined, signer)
+  expect(store.trust().peer.map(({ name }) => name.cn)).toEqual(['etcd CA prod 7', 'Example Issuing CA'])
+})
+
+test('maintain renews our own certificates without waiting for a person, and requests the others 60 days ahead', async () => {
+  const of = withSigner(signerOf({ ca: ca.chain, for: ['server'] }))
+  const open = async () => (await pkiOf(of).open()) ?? expect.unreachable()
+  const answer = async (days: string): Promise<void> => {
+    const { signing, folder } = await open()
+    const signed = (request: string) => readCertificate(ca.sign(temporaryFile(request), '-days', days))
+    await signing.accept(new Map(signing.pending.map((each) => [each, signed(loadRequest(folder, each))])))
+  }
+  const paused = { code: 'certificates-requested' }
+  await expect(pkiOf(of).write(undefined, observed, formed)).rejects.toMatchObject(paused)
+  await answer('365')
+  await pkiOf(of).write(await open(), observed, formed)
+  const start = Date.now()
+  onTestFinished(() => void vi.useRealTimers())
+  vi.setSystemTime(start + 300 * 86_400_000)
+  await requestExpiring(of, await open(), observed, inLastThird)
+  vi.setSystemTime(start + 310 * 86_400_000)
+  expect(await dueIn(of, { renewal: inLastThird })).toEqual(['node1 peer', 'admin client'])
+  await expect(requestExpiring(of, await open(), observed, inLastThird)).rejects.toMatchObject(paused)
+  await answer('730')
+  expect(await dueIn(of, { renewal: inLastThird })).toContain('node1 server')
 })

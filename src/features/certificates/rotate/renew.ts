@@ -25,6 +25,7 @@ import { start } from '../../../steps/start.ts'
 import type { RotateOptions } from './command.ts'
 import { dueForRenewal, inLastThird } from './expiring.ts'
 import { afterRun, checkAfterRun } from '../../../session/after-run.ts'
+import { requestExpiring } from '../signer/due-requests.ts'
 
 /** Renews the certificates of members and clients. With `--if-expiring`, this is the nightly job, which other work must not stop. */
 export async function renew(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -47,6 +48,9 @@ export async function renew(session: Session, options: RotateOptions): Promise<E
     if (!isNightly || session.changed.size > 0) throw error
     await renewBeside(session, options, renewal, error)
   }
+  const store = isNightly && session.cluster.pki.signer !== undefined ? await session.state.openPkiToSign() : undefined
+  if (store?.signing.isByHand === true)
+    await requestExpiring(session.cluster, store, await observeHosts(session), renewal)
   return exitCode.done
 }
 

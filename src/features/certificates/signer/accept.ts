@@ -34,14 +34,14 @@ export function certsAccept(paths: readonly string[], options: CommonOptions): P
   })
 }
 
-export interface ReadAnswers {
+interface ReadAnswers {
   answers: Map<PendingRequest, Certificate>
   notes: string[]
   errors: DeployError[]
 }
 
 /** Finds the request of each certificate by its key. */
-export function readAnswers(store: PkiStore, files: readonly string[]): ReadAnswers {
+function readAnswers(store: PkiStore, files: readonly string[]): ReadAnswers {
   const read: ReadAnswers = { answers: new Map(), notes: [], errors: [] }
   const collecting = (work: () => void): void => {
     try {

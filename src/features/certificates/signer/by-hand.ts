@@ -1,6 +1,5 @@
 import { usageError } from '../../../base/errors.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import type { Certificate } from '../../../pki/certificate.ts'
 import type { PendingRequest } from '../../../pki/signer/pending.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 
@@ -20,10 +19,4 @@ export function refuseUnlessByHand({ pki: { signer }, name }: Cluster): void {
 /** The requests without an answer. */
 export function outstanding({ signing }: PkiStore): PendingRequest[] {
   return signing.pending.filter((pending) => signing.answerOf(pending) === undefined)
-}
-
-/** A ticket may take weeks, so a request is due 60 days before the certificate expires, or in the last third of a short life. */
-export function isRequestDue({ notBefore, notAfter }: Certificate, now: Date): boolean {
-  const leadMs = Math.min(60 * 86_400_000, (notAfter.getTime() - notBefore.getTime()) / 3)
-  return notAfter.getTime() - now.getTime() < leadMs
 }

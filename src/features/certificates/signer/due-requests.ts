@@ -6,8 +6,10 @@ import { differsFromSigner } from '../../../pki/signer/differs.ts'
 import type { SignerCa } from '../../../pki/signer/signing.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { Session } from '../../../session/session.ts'
-import { isRequestDue } from './by-hand.ts'
+import { isRequestDue } from '../../../pki/reissue.ts'
 import { allSignedBy, forRotation } from './wanted.ts'
+import type { Renewal } from '../../../desired/renewal.ts'
+import type { Cluster } from '../../../inventory/model.ts'
 
 /** Stores a request for each certificate that is missing, differs from the inventory or expires soon, or that a move to the signer needs. */
 export async function requestAllDue(session: Session, store: PkiStore, observed: ObservedState): Promise<void> {
@@ -26,13 +28,18 @@ export async function requestAllDue(session: Session, store: PkiStore, observed:
 }
 
 /** The end of a nightly renewal, which has not waited for a person: requests what expires soon, and throws if an answer is missing. */
-export async function requestExpiring({ cluster }: Session, store: PkiStore, observed: ObservedState): Promise<void> {
+export async function requestExpiring(
+  cluster: Cluster,
+  store: PkiStore,
+  observed: ObservedState,
+  { kinds, nodes }: Renewal,
+): Promise<void> {
   const ca = store.signerCa()
-  if (ca === undefined || !store.signing.isByHand || store.next !== undefined || differsFromSigner(store)) return
+  if (ca === undefined || store.next !== undefined || differsFromSigner(store)) return
   // `status` reports clients outside the inventory, which may be gone.
   const wanted = allSignedBy(ca, cluster, store, observed)
     .filter(({ name, kind }) => kind !== 'client' || name === adminName || Object.hasOwn(cluster.tls.clients, name))
-    .filter((each) => isExpiring(store, each))
+    .filter((each) => kinds.has(each.kind) && nodes?.has(each.name) !== false && isExpiring(store, each))
   await store.signing.prepare(wanted, ca)
 }
 

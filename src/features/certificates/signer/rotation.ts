@@ -1,4 +1,4 @@
-import { DeployError, usageError, type ErrorFacts } from '../../../base/errors.ts'
+import { DeployError, usageError } from '../../../base/errors.ts'
 import { refuseForbidden } from '../../../desired/ca-limits.ts'
 import { peerPortOf } from '../../../desired/peer-port.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
@@ -35,16 +35,7 @@ export function checkMoveToSigner(cluster: Cluster, store: PkiStore): Problem[] 
         'a separate CA keeps clients away from the peer port now; with one signer for both, they could get around their roles',
       next: "set tls.signer.for: ['server'], or set peer-cert-allowed-cn for all members, and run etcd-deploy up first",
     })
-  const gateway: ErrorFacts = {
-    message:
-      "etcd's JSON gateway will stop working: it needs a certificate of the clients' CA, and the peers of this cluster have another CA",
-    next: 'clients of gRPC are not affected; to keep the gateway, let a CA that is only for this cluster sign all certificates',
-  }
-  const losesGateway = isApart && cluster.tls.mode === 'mutual' && !signer.for.includes('client')
-  return [...sharedCaWarnings(cluster), ...(losesGateway ? [gateway] : [])].map((facts) => ({
-    error: new DeployError(facts),
-    warning: true,
-  }))
+  return sharedCaWarnings(cluster).map((facts) => ({ error: new DeployError(facts), warning: true }))
 }
 
 /** Gets the certificates of the next CA before any member restarts, so that a signer that fails or takes weeks leaves nothing half done. */

@@ -10,7 +10,7 @@ import { signerDifferences } from '../../../preflight/signer.ts'
 import type { StatusSection, StatusWarning } from '../../../session/status-section.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
-import { isRequestDue } from './by-hand.ts'
+import { isRequestDue } from '../../../pki/reissue.ts'
 
 /** A certificate that waits for a person. */
 export interface CertificateRequestStatus {
