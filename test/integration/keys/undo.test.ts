@@ -1,0 +1,144 @@
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import type { KvClient } from '../../../src/etcd/kv/client.ts'
+import type { KeysDiffJson } from '../../../src/features/keys/diff.ts'
+import type { KeyJson } from '../../../src/features/keys/get.ts'
+import type { KeysLogJson } from '../../../src/features/keys/log/text.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { expectSaved, listedBackups, runUnit } from '../support/backups.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { eventsOf, problemsOf } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
+import { contentsOf, deleteKeys, directClient, fillKeys, restoredBy } from './client.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+let site: Site
+let kv: KvClient
+
+beforeAll(async () => {
+  site = await newCluster(hosts, { backup: { every: '6h', journal: '1m' }, settings: { 'max-txn-ops': 125 } })
+  for (const host of hosts) await hostOutput(host, 'systemctl stop etcd-backup.timer etcd-backup-journal.timer')
+  // The certificate is the login.
+  await hostOutput(
+    'node1',
+    'etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable',
+  )
+  kv = await directClient(site)
+})
+afterAll(() => {
+  kv.close()
+  site.remove()
+})
+
+const put = async (key: string, value: string): Promise<number> =>
+  (await kv.txn({ writes: [{ type: 'put', key: Buffer.from(key), value: Buffer.from(value) }] })).revision
+const compact = async (): Promise<string> => hostOutput('node1', `etcdctl compact ${(await kv.head()).revision}`)
+
+async function answerOf<T>(command: string[], code = 0): Promise<T> {
+  const run = await site.run(command)
+  expect(run.code, run.stdout + run.stderr).toBe(code)
+  return JSON.parse(run.stdout) as T
+}
+
+test('the log shows a deletion, and a killed restore resumes after a compaction, without overwriting a new write', async () => {
+  await fillKeys(kv, '/app/', 6000)
+  const revision = await put('/app/config', 'a secret')
+  const before = await contentsOf(kv, '/app/')
+  await deleteKeys(kv, '/app/')
+  const { changes } = await answerOf<KeysLogJson>(['keys log', '/app/'])
+  expect(changes.at(-1)).toMatchObject({ change: 'deleted', count: 6001, revisionBefore: revision })
+
+  const restore = ['keys restore', '/app/', '--revision', String(revision)]
+  const unasked = await site.run(restore)
+  expect(problemsOf(unasked)).toMatchObject([{ code: 'input-needed' }])
+  expect(
+    eventsOf(unasked, 'note')
+      .flatMap(({ lines = [] }) => lines)
+      .join(),
+  ).toMatch(/bring back 6,001 keys.*not atomic/)
+  expect(unasked.stdout).not.toContain('a secret')
+  expect(readdirSync(join(site.folder, '.etcd-deploy/snapshots'))).toEqual(['.gitignore'])
+
+  const killed = await site.run([...restore, '--yes'], { killAfter: '"type":"progress".*of 6,001 keys' })
+  expect(killed.signal, killed.stdout).toBe('SIGKILL')
+  expect(Object.keys(await contentsOf(kv, '/app/')).length).toBeLessThan(6001)
+  await put('/app/config', 'newer')
+  await compact()
+  const resumed = await site.run([...restore, '--yes'])
+  const { undoFile, ...result } = restoredBy(resumed)
+  expect([resumed.code, result]).toMatchObject([4, { written: 6000, conflicts: ['/app/config'] }])
+  expect(await contentsOf(kv, '/app/')).toEqual({ ...before, '/app/config': 'newer' })
+  expect(statSync(undoFile ?? '').mode & 0o777).toBe(0o600)
+
+  await put('/app/000007', 'mine')
+  const undone = await site.run(['keys restore', '--undo', undoFile ?? '', '--yes'])
+  expect(restoredBy(undone)).toMatchObject({ written: 5999, leftOut: { rewritten: 1 } })
+  expect(await contentsOf(kv, '/app/')).toEqual({ '/app/000007': 'mine', '/app/config': 'newer' })
+})
+
+test('a time that is earlier than all marks names keys log', async () => {
+  const run = await site.run(['keys restore', '/app/', '--at', '1h ago', '--yes'])
+  expect(problemsOf(run)).toMatchObject([
+    { code: 'time-unknown', next: [expect.stringContaining('keys log /app/'), expect.any(String)] },
+  ])
+})
+
+test('after a compaction, the keys come from a backup and the journal', async () => {
+  const early = await put('/site/a', 'early')
+  const saved = await put('/site/a', 'saved')
+  await expectSaved('node1')
+  await put('/site/b', 'journaled')
+  const revision = await put('/site/c', 'too')
+  const saveJournal = async (): Promise<void> => {
+    const { result, journal } = await runUnit('node1', 'etcd-backup-journal')
+    expect(result, journal).toBe('success')
+  }
+  await saveJournal()
+  // Marks have whole seconds, and may be rounded up.
+  const at = new Date(Date.now() + 2000)
+  await expect.poll(() => Date.now() > at.getTime(), { timeout: 5000 }).toBe(true)
+  await deleteKeys(kv, '/site/')
+  await put('/site/b', 'wrong')
+  await put('/site/d', 'wrong')
+  await saveJournal()
+  await compact()
+
+  const diff = (...moment: string[]): Promise<KeysDiffJson> => answerOf(['keys diff', '/site/', ...moment], 4)
+  expect(await diff('--revision', String(saved))).toMatchObject({ source: { kind: 'backup' }, counts: { deleted: 1 } })
+  const { keys } = await diff('--revision', String(early), '--values')
+  expect(keys[0]).toMatchObject({ key: '/site/a', values: { past: btoa('early'), present: null } })
+  const name = (await listedBackups(site))[0]?.name ?? ''
+  expect(await answerOf(['keys get', '/site/a', '--from', name])).toMatchObject({ value: btoa('saved') })
+  const { changes } = await answerOf<KeysLogJson>(['keys log', '/site/'])
+  expect(changes.find(({ change }) => change === 'deleted')).toMatchObject({
+    revisionBefore: revision,
+    after: expect.any(String),
+    before: expect.any(String),
+  })
+  expect((await diff('--at', at.toISOString())).source).toMatchObject({ kind: 'journal', revision })
+  const run = await site.run(['keys restore', '/site/', '--at', at.toISOString(), '--overwrite', '--prune', '--yes'])
+  expect(restoredBy(run)).toMatchObject({ written: 4 })
+  expect(await contentsOf(kv, '/site/')).toEqual({ '/site/a': 'saved', '/site/b': 'journaled', '/site/c': 'too' })
+  expect(problemsOf(await site.run(['keys diff', '--revision', '2']))).toMatchObject([
+    { code: 'moment-not-restorable' },
+  ])
+})
+
+test('the transport openssh reaches the member, also if sshd forwards nothing', async () => {
+  site.edit({ ssh: { ...site.inventory.ssh, transport: 'openssh' } })
+  const value = 'v'.repeat(1_000_000)
+  await put('/large', value)
+  const expectValue = async (): Promise<void> =>
+    expect((await answerOf<KeyJson>(['keys get', '/large'])).value === btoa(value)).toBe(true)
+  await expectValue()
+  const config = '/etc/ssh/sshd_config.d/00-closed.conf'
+  const onAll = (script: string) =>
+    Promise.all(hosts.map((host) => hostOutput(host, `${script}; systemctl reload ssh`)))
+  await onAll(`echo AllowTcpForwarding no >${config}`)
+  onTestFinished(async () => void (await onAll(`rm ${config}`)))
+  await expectValue()
+  const connected = (): Promise<string[]> =>
+    Promise.all(hosts.map((host) => hostOutput(host, 'pgrep -u deploy -x cat || :')))
+  await expect.poll(connected, { timeout: 10_000 }).toEqual(['', '', ''])
+})
