@@ -1,6 +1,7 @@
-# Deletes old revisions, and waits until this host's member has done so. Arguments: those of use-member.sh, the revision, and the file that
-# shows later which members have missed this compaction (or empty).
+# Deletes old revisions, and waits until this host's member has done so. Arguments: those of use-member.sh, the revision, the file that
+# shows later which members have missed this compaction (or empty), and the bytes in use.
 . ../../observe/use-member.sh
+. ../../observe/report-reading.sh
 
 point_to_member
 [ -z "$2" ] || touch "$2" || :
@@ -15,8 +16,10 @@ compact() {
   printf '%s\n' "$answer" | tail -n 1 >&2
   exit 1
 }
+report_reading "$3" "$pid"
 # Freed pages count as free only after further commits. Before 3.5 a rejected request commits nothing, so a short lease does that.
 for _ in 1 2 3; do
   compact "$1"
   etcdctl_soon lease grant 1 >/dev/null 2>&1 || :
 done
+end_report

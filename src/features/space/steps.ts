@@ -43,7 +43,12 @@ export function compact(revision: bigint, finished: Finished): EtcdStep {
           why: `up to revision ${revision}`,
           script: {
             text: scripts.compact,
-            args: [...memberAccess(cluster, node), String(revision), markFor(cluster, observed)],
+            args: [
+              ...memberAccess(cluster, node),
+              String(revision),
+              markFor(cluster, observed),
+              String(bytesInUse(node, observed)),
+            ],
           },
         })),
   }
@@ -146,6 +151,11 @@ function longChange(
 ): Pick<EtcdChange, 'host' | 'timeoutMs' | 'predict'> {
   const forSizeMs = timeForSize(reached(observed, name)?.etcd?.status?.dbSizeBytes ?? 0)
   return { host: name, timeoutMs: 3_600_000 + forSizeMs + 2 * timeouts.startMs, predict: (before) => before }
+}
+
+function bytesInUse({ name }: Node, observed: ObservedState): number {
+  const status = reached(observed, name)?.etcd?.status
+  return status?.dbSizeInUseBytes ?? status?.dbSizeBytes ?? 0
 }
 
 /** Empty if a member that repeats the writes up to now stays well below the quota. */

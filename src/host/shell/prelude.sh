@@ -29,17 +29,19 @@ report_growth() {
       [ "$ed_grown" -gt 0 ] || [ "$ed_bytes" -ge "$ed_first" ] || ed_first=$ed_bytes
       ed_before=$ed_grown ed_grown=$((ed_bytes - ed_first))
       [ "$ed_grown" -ge $((ed_before / 2)) ] || ed_grown=$1
-      [ "$ed_grown" = "$ed_before" ] || ed_mark grown "$ed_grown" "$1"
+      [ "$ed_grown" = "$ed_before" ] || report_done "$ed_grown" "$1"
     done
   ) &
   ed_reporter=$!
 }
 # Shells report every other signal on stderr.
 end_report() { [ -z "${ed_reporter:-}" ] || kill -s PIPE "$ed_reporter" 2>/dev/null || :; ed_reporter=; }
+report_done() { ed_mark grown "$1" "$2"; } # bytes, their total
 # Starts the deadline of the command again.
 report_life() { ed_mark alive; }
 ed_measure() {
   case $1 in
+  /proc/*/smaps_rollup) ed_bytes=$(($(sed -n 's/^Referenced:\(.*\)kB/\1*1024/p' "$1" 2>/dev/null || :) + 0)) ;;
   /proc/*) ed_bytes=$(($(sed -n 's/^rchar://p; s/^RssFile:\(.*\)kB/+\1*1024/p' "$1/io" "$1/status" 2>/dev/null || :) + 0)) ;;
   *) ed_bytes=$(du -sb -- "$1" 2>/dev/null) || :; ed_bytes=${ed_bytes%%[!0-9]*}; ed_bytes=${ed_bytes:-0} ;;
   esac

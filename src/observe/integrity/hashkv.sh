@@ -1,6 +1,7 @@
-# Arguments: those of use-member.sh, the revision, and the seconds for each call, in which etcd reads all of its data.
+# Arguments: those of use-member.sh, the revision, the seconds for each call, in which etcd reads all of its data, and the bytes of that data.
 
 . ../use-member.sh
+. ../report-reading.sh
 
 patience=$2
 point_to_member
@@ -11,8 +12,12 @@ own=$(revision_in "$(etcdctl_soon get etcd-deploy/any --keys-only -w json 2>/dev
 [ -z "$own" ] || echo 'caught up'
 # 0 means the present revision. If it is named and a compaction has reached it, etcd rejects it or returns a hash from its cache.
 if [ "$own" ] && [ "$own" -le "$1" ]; then
+  report_reading "$3" "$pid"
   answer=$(hash_at 0)
+  end_report
   own=$(revision_in "$answer")
   [ "${own:-0}" -gt "$1" ] || { printf '%s\n' "$answer"; exit 0; }
 fi
+report_reading "$3" "$pid"
 hash_at "$1"
+end_report

@@ -37,6 +37,7 @@ interface Asked {
   node: Node
   revision: bigint
   sizeBytes: number
+  inUseBytes: number
 }
 
 /** The voters that take part in the cluster, the leader last. */
@@ -46,14 +47,15 @@ function inTurn({ cluster }: ObserveContext, observed: ObservedState): Asked[] {
       const on = reached(observed, node.name)
       const status = on?.etcd?.status
       if (on === undefined || status?.leader === undefined || status.isLearner) return []
-      return [{ node, revision: status.revision, sizeBytes: status.dbSizeBytes, turn: Number(isLeader(on)) }]
+      const { revision, dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes = sizeBytes } = status
+      return [{ node, revision, sizeBytes, inUseBytes, turn: Number(isLeader(on)) }]
     })
     .toSorted((a, b) => a.turn - b.turn)
 }
 
 async function hashOf(
   { cluster, connections, emit, signal }: ObserveContext,
-  { node, sizeBytes }: Asked,
+  { node, sizeBytes, inUseBytes }: Asked,
   revision: bigint,
   highest: bigint,
 ): Promise<MemberHash> {
@@ -62,10 +64,13 @@ async function hashOf(
   const patienceS = 60 + Math.floor(timeForSize(sizeBytes) / 1000)
   // The script asks at most twice.
   const timeoutMs = (2 * patienceS + 20) * 1000
-  const script = { text: hashKv, args: [...memberAccess(cluster, node), String(revision), String(patienceS)] }
+  const script = {
+    text: hashKv,
+    args: [...memberAccess(cluster, node), ...[revision, patienceS, inUseBytes].map(String)],
+  }
   try {
-    const { stdout } = await task(emit, { id: `hash ${name}`, what }, () =>
-      runScript(hostOf(connections, name), script, { what, signal, timeoutMs }),
+    const { stdout } = await task(emit, { id: `hash ${name}`, what }, (onProgress) =>
+      runScript(hostOf(connections, name), script, { what, signal, timeoutMs, onProgress }),
     )
     const lines = stdout.trim().split('\n')
     const [found] = lines.flatMap((line) => parseHashKv(line) ?? [])

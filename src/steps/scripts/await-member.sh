@@ -21,7 +21,7 @@ await_member() { # deadline in seconds, the process that must end first (or empt
         read_seconds; until=$((seconds + $1))
       else now='running, not healthy yet'; fi ;;
     activating)
-      if [ "$sub" = auto-restart ]; then now='crashed, will restart'; else commit_noop_entry; now=${received:-waiting for peers}; fi ;;
+      if [ "$sub" = auto-restart ]; then now='crashed, will restart'; else commit_noop_entry; now=${loading:-${received:-waiting for peers}}; fi ;;
     deactivating) now=stopping ;;
     *) case $job in '' | 0) job_is_pending || return 1 ;; esac; now=starting ;;
     esac

@@ -5,6 +5,7 @@
 #
 # A large snapshot takes time. So if `receives` is set, the deadline is extended as long as the data of the member grows. It is also
 # extended while a member loads a large database, by a second for each 2 MB.
+. ./watch-loading.sh
 
 received= next_entry_at= loading_time=
 commit_noop_entry() {
@@ -12,6 +13,7 @@ commit_noop_entry() {
   [ "${next_entry_at:=$((seconds + 2))}" -le "$seconds" ] || return 0
   next_entry_at=$((seconds + 2))
   [ -z "${receives:-}" ] || extend_deadline
+  watch_loading
   [ $((until - seconds)) -gt 6 ] || extend_for_loading
   [ -n "$others" ] || return 0
   # In the background, because the others may not answer. Older versions of etcdctl reject --range, but their etcd does not need this.

@@ -7,7 +7,7 @@ still_runs() {
 # A member that loads its data is busy, while one that waits for its peers is idle. Without a process, systemd still runs ExecStartPre.
 still_loads() {
   [ "$active" = activating ] && [ "$sub" != auto-restart ] && [ "${restarts:-0}" = "${restarts_before:-0}" ] || return 1
-  [ "$pid" != 0 ] || return 0
+  [ "$pid" != 0 ] && [ -z "$loading" ] || return 0
   work_before=$(work_of_member); sleep 1
   [ $(($(work_of_member) - work_before)) -ge 20 ]
 }

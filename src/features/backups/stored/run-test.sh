@@ -2,8 +2,9 @@
 
 # shellcheck disable=SC2086 # $limits is a command
 . ../job/space.sh
+. ../../../observe/report-readers.sh
 rm -rf -- "$1"; mkdir -m 700 -- "$1"
-trap 'rm -rf -- "$1"' EXIT
+trap 'end_report; rm -rf -- "$1"' EXIT
 trap 'exit 1' HUP INT TERM
 # The upload must not fill a disk that the member uses.
 available=$(free_in "$1")
@@ -12,4 +13,5 @@ install_files
 # With systemd's limits where it has them: the member needs the memory more than this test.
 limits=''
 if systemd-run --quiet --scope -p MemoryMax=50% true 2>/dev/null; then limits='systemd-run --quiet --scope -p MemoryMax=50%'; fi
+report_readers "$(stat -Lc %s -- "$2" 2>/dev/null || echo 0)" "${2%/*}/"
 $limits sh "$1/test.sh" "$1/settings" "$2"

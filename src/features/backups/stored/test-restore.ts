@@ -3,7 +3,7 @@ import { programSettings, restoreTest, assignments } from '../job/texts.ts'
 import { bytesContent } from '../../../desired/file.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { scriptFailure } from '../../../engine/script-failure.ts'
-import { task } from '../../../engine/task.ts'
+import { task, type OnProgress } from '../../../engine/task.ts'
 import { DeployError, specificCode } from '../../../base/errors.ts'
 import { keysHashOf } from '../../../etcd/snapshot/snapshot-status.ts'
 import { minorSeries } from '../../../etcd/releases/versions.ts'
@@ -32,8 +32,8 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
       tried,
       next: 'fix that, then run the same command again; a restore does not need this test',
     })
-  return task(session.emit, { id: 'restore-test', what }, async () => {
-    const { code, stdout, stderr } = await runTest(session, tested, what).catch((error: unknown) => {
+  return task(session.emit, { id: 'restore-test', what }, async (onProgress) => {
+    const { code, stdout, stderr } = await runTest(session, tested, { what, onProgress }).catch((error: unknown) => {
       throw session.signal.aborted || !(error instanceof DeployError) ? error : cannotTest(error.message)
     })
     const result = /^tested .*/m.exec(stdout)?.[0]
@@ -68,9 +68,9 @@ export function hashDatabase(
   { host, path, revision, work }: { host: string; path: string; revision: number; work: string },
 ): Promise<{ hash: number; compacted: number; keys: number }> {
   const what = `hash the keys of ${host}`
-  return task(session.emit, { id: `hash-${host}`, what }, async () => {
+  return task(session.emit, { id: `hash-${host}`, what }, async (onProgress) => {
     const program = { text: hashing, settings: { revision: String(revision), work } }
-    const result = await runTest(session, { host, path }, what, program)
+    const result = await runTest(session, { host, path }, { what, onProgress }, program)
     const [, hash, compacted, keys] = /^(\d+) (\d+) (\d+)$/m.exec(result.stdout) ?? []
     if (result.code !== 0 || hash === undefined) throw new DeployError(scriptFailure(host, what, result))
     return { hash: Number(hash), compacted: Number(compacted), keys: Number(keys) }
@@ -85,7 +85,7 @@ const badFile = 65
 async function runTest(
   session: Session,
   tested: Tested,
-  what: string,
+  step: { what: string; onProgress: OnProgress },
   program = { text: restoreTest(session.cluster), settings: {} },
 ): Promise<ScriptResult> {
   const { cluster, connections, signal } = session
@@ -105,7 +105,11 @@ async function runTest(
   const neededKiB = uploadedKiB === undefined ? 0 : Math.ceil(3 * uploadedKiB) + 256 * 1024
   const args = [folder, 'path' in tested ? tested.path : `${folder}/snapshot.db`, String(neededKiB)]
   // The script has its own limits, which grow with the file.
-  return runScript(hostOf(connections, host), { text: run, args, files }, { what, signal, timeoutMs: 24 * 3_600_000 })
+  return runScript(
+    hostOf(connections, host),
+    { text: run, args, files },
+    { ...step, signal, timeoutMs: 24 * 3_600_000 },
+  )
 }
 
 /** The facts about the file with which the host compares the restored data. */
