@@ -18,6 +18,7 @@ import { checkDefrag, checkHasQuorum, checkNotCorrupt, leftOutProblems } from '.
 import { defragPays, healthyDatabases, isFull, isOutOfSpace, isTight, type Database } from './databases.ts'
 import { stillFragmented } from './defrag-plan.ts'
 import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
+import { checkRoom } from './room.ts'
 import { onRunning, onStopped, type Reclaiming } from './run.ts'
 import { observeSettled } from './settle.ts'
 import { saveJournal } from '../journal/api.ts'
@@ -72,7 +73,7 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
     .map(({ name }) => name)
   refuse(
     session,
-    names.flatMap((name) => checkDefrag(session.cluster, name, before, inUseBytes)),
+    compacts ? await checkRoom(session, before) : names.flatMap((name) => checkDefrag(session.cluster, name, before)),
   )
   await confirmQuorumImpact(session, options, { names, why: 'to defragment it' }, before)
 }

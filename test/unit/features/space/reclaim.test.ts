@@ -3,6 +3,7 @@ import { checkDefrag, checkNotCorrupt } from '../../../../src/features/space/che
 import { defragPays, isTight, type Database } from '../../../../src/features/space/databases.ts'
 import { isSafeWhileServing, nextDefrag, type Defrag } from '../../../../src/features/space/defrag-plan.ts'
 import { largerQuota, withQuota } from '../../../../src/features/space/larger-quota.ts'
+import { roomProblems } from '../../../../src/features/space/room.ts'
 import { defragment } from '../../../../src/features/space/steps.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import { layoutOf } from '../../../../src/etcd/layout.ts'
@@ -84,6 +85,26 @@ test('the disk needs room for the part in use', () => {
     exitCode: 3,
     answered: '600 MiB are free',
   })
+})
+
+test.each([
+  ['the history fits too', 700, 0, false, []],
+  ['no log file fits', 100, 0, false, ['refused']],
+  ['the keys alone do not fit', 400, 300, true, ['refused']],
+  ['a part of the keys does not fit', 400, 300, false, ['refused']],
+  ['the keys fit with their pages', 400, 100, true, []],
+  ['the keys barely fit', 400, 250, true, ['warning']],
+  ['the keys are unknown', 400, 100, false, ['warning']],
+])('before the compaction, if %s', (_, freeMiB, keysMiB, isComplete, expected) => {
+  const problems = roomProblems(of, fragmented(freeMiB), { leastBytes: keysMiB * MiB, isComplete })
+  expect(problems.map(({ warning }) => (warning ? 'warning' : 'refused'))).toEqual(expected)
+})
+
+test('a small disk is no obstacle if the keys fill the file, as nothing is defragmented then', () => {
+  const observed = withHost(fragmented(400), 'node2', () => ({
+    etcd: etcd(of, 'node2', {}, { dbSizeBytes: 1000 * MiB, dbSizeInUseBytes: 1000 * MiB }),
+  }))
+  expect(roomProblems(of, observed, { leastBytes: 900 * MiB, isComplete: true })).toEqual([])
 })
 
 test('CORRUPT beside NOSPACE is refused', () => {
