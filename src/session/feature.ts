@@ -26,8 +26,8 @@ export interface Feature {
   files?: FeatureFiles
   /** Reads the hosts for warnings that only `plan` and `check` print, as they cost a round trip. */
   advice?(session: Session): Promise<Problem[]>
-  /** Secures the data before an operation with `--use-backup`. Throws if it cannot. */
-  insteadOfSnapshot?: (before: BeforeChange, observed: ObservedState) => Promise<void>
+  /** Secures the data before an operation with `--use-backup`. Returns the name of the backup, or throws. */
+  insteadOfSnapshot?: (before: BeforeChange, observed: ObservedState) => Promise<string>
   /** Loads its record of a command that may change the cluster. */
   recordRun?(run: Pick<Session, 'cluster' | 'connections'> & { command: string; id: string }): Promise<RunRecorder>
   /** Loads its sections of `status`. They appear in the order of the features. */

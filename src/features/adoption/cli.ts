@@ -1,7 +1,7 @@
 import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abort, allowDowntime, noSnapshot, withHostOptions } from '../../session/command-options.ts'
+import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
 
 export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('adopt'), [
@@ -47,6 +47,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
       'with --convert or --revert: accept the listed changes of who may connect, or where',
     )
     .option('--no-snapshot', noSnapshot)
+    .option('--use-backup', useBackup)
     .option('--revert <nodes>', 'run these members again as before (names, separated by commas)')
     .action(async (addresses, options) => end(await (await import('./command.ts')).adopt(addresses, options)))
 }

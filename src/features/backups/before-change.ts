@@ -7,7 +7,7 @@ import { saveOn } from './now.ts'
 import { readBackups, type BackupJson } from './stored/read-backups.ts'
 
 /** Makes sure that a host which stays in the cluster has a good backup of the present data. Saves one if there were writes since the last. */
-export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<void> {
+export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<string> {
   const { of: session, without, leaving } = before
   const healthy = reachedHosts(observed).filter(([name, on]) => name !== without && isHealthy(on))
   const statuses = healthy.flatMap(([, on]) => on.etcd?.status ?? [])
@@ -31,6 +31,7 @@ export async function backUpBeforeChange(before: BeforeChange, observed: Observe
     type: 'note',
     message: `instead of a snapshot: backup ${backup.name} on ${backup.host}, revision ${backup.revision}`,
   })
+  return backup.name
 }
 
 interface Present extends Pick<BeforeChange, 'without' | 'leaving'> {

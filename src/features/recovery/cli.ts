@@ -1,7 +1,7 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abort, noSnapshot, skipHashCheck, withHostOptions } from '../../session/command-options.ts'
+import { abort, noSnapshot, skipHashCheck, useBackup, withHostOptions } from '../../session/command-options.ts'
 
 const at = "the data of this time, from a backup and the journal: 14:02, '2026-03-01 14:02' or '10m ago'"
 const revision = 'the data of this revision, from a backup and the journal'
@@ -62,6 +62,7 @@ export function addSnapshotRestore(root: Command, end: (code: ExitCode) => void)
     .option('--gone <nodes>', 'confirm that these hosts are dead or switched off (names, separated by commas)')
     .option('--skip-hash-check', skipHashCheck)
     .option('--no-snapshot', `with --replace: ${noSnapshot}`)
+    .option('--use-backup', `with --replace: ${useBackup}`)
     .option('--abort', 'cancel an unfinished --replace, if the old cluster still has its data')
     .action(async (file, options) => end(await (await import('./snapshot/restore.ts')).snapshotRestore(file, options)))
 }

@@ -95,7 +95,7 @@ export async function runOperation(
   const { name, cancellation } = operation
   const { emit } = session
   if (options.abort === true && cancellation !== undefined) return abortOperation(session, operation, cancellation)
-  refuseWrongFlags(session.cluster, options)
+  refuseWrongFlags(options)
   await session.sharing?.beforeApplying('all')
   const observed = await operation.observe()
   if (traitsOf(operation).formsNewCluster !== true) refuseWithoutLogin(session.cluster, observed)

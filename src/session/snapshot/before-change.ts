@@ -5,7 +5,7 @@ import type { Emit } from '../../engine/events.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { hasQuorum } from '../../observe/members.ts'
 import { observeHosts } from '../../observe/hosts.ts'
-import { reachedHosts } from '../../observe/state.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { msLeft, sinceOf, type Since } from '../../ui/time-left.ts'
 import { secondsText } from '../../ui/units.ts'
 import { features } from '../feature.ts'
@@ -21,7 +21,7 @@ export interface BeforeChange {
   without?: string | undefined
   /** A node that the operation removes. */
   leaving?: string | undefined
-  /** The command has no `--use-backup`. */
+  /** `--use-backup` must not run the backup job, whatever the inventory sets. */
   hasNoBackups?: true
 }
 
@@ -31,14 +31,9 @@ export interface SnapshotFlags {
   useBackup?: true
 }
 
-export function refuseWrongFlags({ backup, file }: Cluster, { snapshot, useBackup }: SnapshotFlags): void {
-  if (useBackup !== true) return
-  if (snapshot === false) throw usageError('--use-backup and --no-snapshot exclude each other', 'leave out one of them')
-  if (backup === undefined)
-    throw usageError(`--use-backup needs backups, and ${file} sets none`, [
-      "add them, then run etcd-deploy up: backup: { every: '6h' }",
-      'or run the same command without --use-backup',
-    ])
+export function refuseWrongFlags({ snapshot, useBackup }: SnapshotFlags): void {
+  if (useBackup === true && snapshot === false)
+    throw usageError('--use-backup and --no-snapshot exclude each other', 'leave out one of them')
 }
 
 /** Saves a verified snapshot beside the inventory, before a risky change. It is never deleted automatically. */
@@ -52,20 +47,31 @@ export async function snapshotBeforeChange(before: BeforeChange, { useBackup }: 
     emit({ type: 'warning', message: 'no snapshot was taken, as the cluster has no quorum' })
     return
   }
-  const { insteadOfSnapshot } = features().find((feature) => feature.insteadOfSnapshot !== undefined) ?? {}
-  if (useBackup === true && insteadOfSnapshot !== undefined) return insteadOfSnapshot(before, observed)
-  const time = new Date().toISOString().replaceAll(/[:.]/g, '-')
-  const path = join(session.state.snapshotFolder(), `${cluster.name}-${time}.db`)
-  const watched = before.hasNoBackups ? emit : namingUseBackup(emit, cluster.backup !== undefined)
-  const { file } = await takeSnapshot({ ...session, emit: watched }, path, { without, resumes: true })
+  if (useBackup === true) return void (await backUpOnHosts(before, observed))
+  const path = join(session.state.snapshotFolder(), snapshotName(cluster))
+  const { file } = await takeSnapshot({ ...session, emit: namingUseBackup(emit) }, path, { without, resumes: true })
   emit({ type: 'note', message: `snapshot saved: ${file}` })
+}
+
+/** Secures the present data without a download. Returns the name of the backup, or undefined if a host keeps a plain snapshot. */
+export async function backUpOnHosts(before: BeforeChange, observed: ObservedState): Promise<string | undefined> {
+  const { cluster } = before.of
+  const { insteadOfSnapshot } = features().find((feature) => feature.insteadOfSnapshot !== undefined) ?? {}
+  if (cluster.backup !== undefined && before.hasNoBackups !== true && insteadOfSnapshot !== undefined)
+    return insteadOfSnapshot(before, observed)
+  await (await import('./keep-on-host.ts')).keepOnHost(before, observed, snapshotName(cluster))
+  return undefined
+}
+
+export function snapshotName({ name }: Cluster): string {
+  return `${name}-${new Date().toISOString().replaceAll(/[:.]/g, '-')}.db`
 }
 
 /** Compression begins in these first seconds. */
 const measuredMs = 10_000
 
 /** Names the option once, if the download will take more than a minute. */
-export function namingUseBackup(emit: Emit, hasBackups: boolean, now: () => number = Date.now): Emit {
+export function namingUseBackup(emit: Emit, now: () => number = Date.now): Emit {
   let since: Since | undefined
   let isNamed = false
   return (event) => {
@@ -75,9 +81,7 @@ export function namingUseBackup(emit: Emit, hasBackups: boolean, now: () => numb
     const [spentMs, leftMs = 0] = [now() - since.sinceMs, msLeft({ ...event, ...since }, now())]
     if (spentMs < measuredMs || spentMs + leftMs <= 60_000) return
     isNamed = true
-    const advice = hasBackups
-      ? 'to use a fresh backup on the hosts instead, press Ctrl-C and add --use-backup'
-      : 'if the inventory sets backup, --use-backup uses a fresh backup on the hosts instead'
+    const advice = 'to use a fresh backup on the hosts instead, press Ctrl-C and add --use-backup'
     emit({ type: 'note', message: `the snapshot needs about ${secondsText(leftMs)} more; ${advice}` })
   }
 }

@@ -19,6 +19,12 @@ import { keyChanges, LiveSum } from '../restore/live-sum.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Situation } from '../restore/situation.ts'
 import type { Session } from '../../../session/session.ts'
+import {
+  backUpOnHosts,
+  namingUseBackup,
+  snapshotName,
+  type SnapshotFlags,
+} from '../../../session/snapshot/before-change.ts'
 import { takeSnapshot } from '../../../session/snapshot/take.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
@@ -31,7 +37,7 @@ import { highestRevision } from '../../../observe/highest-revision.ts'
 export async function confirmReplacing(
   now: Situation,
   source: Source,
-  options: { snapshot?: boolean },
+  options: SnapshotFlags,
 ): Promise<Copy | undefined> {
   const { session, observed, gone } = now
   const { cluster, ask, emit } = session
@@ -40,7 +46,11 @@ export async function confirmReplacing(
   // Data that was deleted under a running member cannot be renamed, so only a snapshot keeps it.
   const deleted = checkDeletedData(cluster, observed)
   const later = saves && deleted.length === 0 && source.kind === 'backup' ? await laterCopy(now, source) : undefined
-  const saved = saves && later === undefined ? await savePresent(session) : undefined
+  // A new backup could push out the one that the data comes from, or take its place in a repeated `--latest`.
+  const before = { of: session, ...(source.kind !== 'file' && { hasNoBackups: true as const }) }
+  const backsUp = saves && options.useBackup === true && later === undefined
+  const watched = { ...session, emit: namingUseBackup(emit) }
+  const saved = saves && later === undefined && !backsUp ? await savePresent(watched) : undefined
   try {
     if (saved === undefined) refuse(session, deleted)
     else
@@ -73,6 +83,9 @@ export async function confirmReplacing(
     throw error
   }
   if (saved !== undefined) reportUndo(session, saved)
+  const backup = backsUp ? await backUpOnHosts(before, observed) : undefined
+  if (backup !== undefined)
+    emit({ type: 'note', message: `to undo the restore: etcd-deploy snapshot restore --replace ${backup}` })
   return later
 }
 
@@ -97,7 +110,7 @@ async function laterCopy({ session, observed }: Situation, { snapshot }: Source)
 }
 
 function newPath({ cluster, state }: Session): string {
-  return join(state.snapshotFolder(), `${cluster.name}-${new Date().toISOString().replaceAll(/[:.]/g, '-')}.db`)
+  return join(state.snapshotFolder(), snapshotName(cluster))
 }
 
 /** A cluster that must be restored may be too damaged for a snapshot. */

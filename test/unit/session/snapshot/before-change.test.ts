@@ -1,14 +1,12 @@
 import { expect, test } from 'vitest'
 import { isFresh } from '../../../../src/features/backups/before-change.ts'
 import { namingUseBackup, refuseWrongFlags } from '../../../../src/session/snapshot/before-change.ts'
-import { cluster } from '../../observe/samples.ts'
 
 function notesOfDownload(seconds: number): string[] {
   const notes: string[] = []
   let done = 0
   const emit = namingUseBackup(
     (event) => void (event.type === 'note' && notes.push(event.message)),
-    true,
     () => 1000 * done,
   )
   for (; done <= seconds; done++) emit({ type: 'progress', id: 's', host: 'node1', what: 'save', done, total: seconds })
@@ -20,11 +18,8 @@ test('--use-backup is named once, and only if the download takes more than a min
   expect(notesOfDownload(100)).toEqual([expect.stringMatching(/about 1 min 30 s more; .* add --use-backup$/)])
 })
 
-test.each([
-  [{ useBackup: true }, /needs backups/],
-  [{ useBackup: true, snapshot: false }, /exclude each other/],
-] as const)('%o is refused without backups', (flags, message) => {
-  expect(() => refuseWrongFlags(cluster(), flags)).toThrow(message)
+test('--use-backup is refused with --no-snapshot', () => {
+  expect(() => refuseWrongFlags({ useBackup: true, snapshot: false })).toThrow(/exclude each other/)
 })
 
 test.each([

@@ -1,0 +1,36 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { hostOutput } from '../../lab/lab.ts'
+import { stopTimer } from '../support/backups.ts'
+import { expectEnd } from '../support/restores.ts'
+import { expectDone, notesOf } from '../support/run-events.ts'
+import { clusterOn, keysOn, long, put } from './lost-quorum.ts'
+
+test('with --use-backup, the data that a restore replaces stays on a host', long, async () => {
+  const site = await clusterOn(['node1'])
+  const file = join(site.folder, 'saved.db')
+  await put('node1', 'first')
+  await expectDone(site.run(['snapshot save', file]))
+  const replace = ['snapshot restore', '--replace', '--yes']
+
+  // Without backups, it is a plain snapshot.
+  await put('node1', 'second')
+  const plain = await expectEnd(site.run([...replace, file, '--use-backup']), 0, /snapshot saved on node1/)
+  const [, kept] = /snapshot saved on node1: (\S+);/.exec(notesOf(plain)) ?? []
+  expect(await hostOutput('node1', `/opt/etcd/bin/etcdutl snapshot status ${kept} -w json`)).toContain('"revision":3,')
+  expect(await hostOutput('node1', 'find /var/backups/etcd-snapshots -printf "%m "')).toBe('700 600 ')
+  expect(await keysOn('node1')).toEqual(['first'])
+
+  site.edit({ backup: { every: '90d' } })
+  await expectDone(site.run('up'))
+  await stopTimer()
+  await put('node1', 'third')
+  const backedUp = await expectEnd(site.run([...replace, file, '--use-backup']), 0, /instead of a snapshot: backup/)
+  expect(await keysOn('node1')).toEqual(['first'])
+  const files = readdirSync(site.folder, { recursive: true, encoding: 'utf8' })
+  expect(files.filter((name) => name.endsWith('.db'))).toEqual(['saved.db'])
+  const [, undo = ''] = /to undo the restore: .* --replace (\S+)/.exec(notesOf(backedUp)) ?? []
+  await expectDone(site.run([...replace, undo, '--no-snapshot']))
+  expect(await keysOn('node1')).toEqual(['first', 'third'])
+})
