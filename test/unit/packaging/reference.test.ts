@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { Command } from '@commander-js/extra-typings'
 import { expect, test } from 'vitest'
 import { referenceOf } from '../../../packaging/reference/commands.ts'
@@ -11,6 +12,10 @@ const root = program('1.2.3', () => {})
 const reference = referenceOf(root)
 const sections = markdownOf(reference).split(/^### /m)
 const manPages = manPagesOf(reference, '1.2.3')
+
+test('docs/commands.md is up to date; if not, run: npm run reference', () => {
+  expect(readFileSync(new URL('../../../docs/commands.md', import.meta.url), 'utf8')).toBe(markdownOf(reference))
+})
 
 test.each(callable(root).map((command) => [wholeName(command), command] as const))(
   '%s is in the reference and in a man page, with all its options',
