@@ -1,4 +1,4 @@
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startRecorder } from '../../instruments/recorder.ts'
@@ -12,7 +12,9 @@ import {
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
-import { startTimes } from '../support/served-certificates.ts'
+import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
+import { storeOf } from '../support/store.ts'
+import { ageCertificates } from '../maintain/age-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { expectDone, eventText } from '../support/run-events.ts'
 
@@ -101,7 +103,7 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
     }
   })
 
-  test('a CA rotation that the release paused is completed', { timeout: 180_000 }, async () => {
+  test('a CA rotation that the release paused is maintained and completed', { timeout: 180_000 }, async () => {
     const begun = await released(['rotate-certs', '--ca'])
     expect(begun.code, eventText(begun)).toBe(0)
     expect(begun.events.some(({ type }) => type === 'pause')).toBe(true)
@@ -110,6 +112,18 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
     expect(JSON.parse(paused.stdout), eventText(paused)).toMatchObject({
       operation: { name: 'rotate-certs --ca' },
     })
+    // A release records no inventory, so the certificates themselves must show what was applied.
+    rmSync(join(site.pki, 'test', 'applied.json'))
+    const { tls = {} } = site.inventory
+    site.edit({ tls: { ...tls, sans: ['not-applied.example'] } })
+    await ageCertificates(site)
+    const before = await servedSerials(hosts)
+    const maintained = await site.run('maintain')
+    expect(maintained.code, eventText(maintained)).toBe(4)
+    expect(differing(before, await servedSerials(hosts))).toHaveLength(2 * hosts.length)
+    expect((await storeOf(site)).leaf('node1', 'server')?.certificate.dnsNames).not.toContain('not-applied.example')
+    site.edit({ tls })
+
     let run: Run
     do {
       run = await site.run(['rotate-certs', '--ca', '--continue'])
