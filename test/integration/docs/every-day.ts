@@ -104,6 +104,13 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
         },
       },
     },
+    'docs/maintain.md': {
+      steps: {
+        'etcd-deploy maintain --install': { untried: 'timer.release.test.ts runs it on a host of the lab' },
+        'etcd-deploy maintain --dry-run': { untried: 'maintain.test.ts runs it while work is due' },
+        'etcd-deploy history': { after: ({ stdout }) => expect(stdout).toMatch(/ADMINISTRATOR.*\n[^]* done /) },
+      },
+    },
     'docs/troubleshooting.md': {
       steps: {
         'ls -t ~/.local/state/etcd-deploy/runs': { after: ({ stdout }) => expect(stdout).not.toBe('') },
