@@ -23,16 +23,18 @@ export interface LocalSession {
   colors: Colors
 }
 
-/** If the inventory has `state`, these commands connect all the same. Each value is the name of the command. */
+/** If the inventory has `state`, these commands connect all the same. Each text is the name of the command. */
 interface WithSharedState {
   /** It changes `pki/`: it fetches a newer state, holds the locks, and stores the result. */
   changes?: string
+  /** Present if it seldom does, and works offline otherwise. */
+  changesIf?: (cluster: Cluster, store: PkiStore | undefined) => boolean
   /** It only needs the newest `pki/`. */
   fetches?: string
 }
 
 export function withLocalSession(
-  { changes, fetches, ...options }: CommonOptions & WithSharedState,
+  { changes, changesIf, fetches, ...options }: CommonOptions & WithSharedState,
   work: (session: LocalSession) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   return toExitCode(options, async () => {
@@ -42,7 +44,7 @@ export function withLocalSession(
     const reveal = secretReader(ask)
     const printNote = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
     const { cluster, state } = await loadCluster(options.inventory, reveal, { connects: false })
-    if (cluster.state !== undefined && changes !== undefined)
+    if (cluster.state !== undefined && changes !== undefined && changesIf?.(cluster, await state.openPki()) !== false)
       return (await import('./connected-local.ts')).changingSharedState({ colors }, changes, options, work)
     const local = { cluster, state, ask, reveal, printNote, colors }
     if (cluster.state !== undefined && fetches !== undefined)

@@ -1,4 +1,13 @@
-import { copyFileSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { program } from '../../src/cli/program.ts'
@@ -20,6 +29,7 @@ import { signByHand } from './signer/sign-by-hand.ts'
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const used = new Set<string>()
 let site: Site
+let passphrase = ''
 
 beforeAll(async () => {
   await labReset(hosts)
@@ -176,14 +186,33 @@ test('adopt takes over an etcd that was set up by hand', async () => {
   await labReset(hosts)
   await startByHand('node1', await tarballOf('3.6.16'))
   const [home, { address }] = [join(site.folder, 'home'), labHost('node1')]
-  const options = { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined } }
+  passphrase = (await run('state passphrase', ['--generate'])).trim()
+  const options = { cwd: home, env: { HOME: home, SSH_AUTH_SOCK: undefined, ETCD_STATE_PASSPHRASE: passphrase } }
   rmSync(join(home, 'inventory.ts'))
   const login = ['--user', 'deploy', '--key', stateFiles.key, '--sudo', 'yes']
-  await run('adopt', [address, ...login, '--binaries', await tarballOf('3.6.16'), '--yes'], options)
+  await run('adopt', [address, ...login, '--binaries', await tarballOf('3.6.16'), '--state', 'yes', '--yes'], options)
   expect(existsSync(join(home, 'inventory.ts'))).toBe(true)
   await run('adopt', ['--convert', '--yes', '--allow-downtime', '--no-snapshot'], options)
   await run('plan', ['--detailed-exitcode'], options)
   await expectData(['node1'])
+})
+
+test('the state is shared, fetched and given a new passphrase, and its copy restores the cluster', async () => {
+  const [home, { address }] = [join(site.folder, 'home'), labHost('node1')]
+  const env = { HOME: home, SSH_AUTH_SOCK: undefined, ETCD_STATE_PASSPHRASE: passphrase }
+  const inNew = (name: string) => ({ cwd: mkdtempSync(join(site.folder, name)), env })
+  const fetched = inNew('fetched')
+  await run('state fetch', [`deploy@${address}`, '--key', stateFiles.key], fetched)
+  await run('state passphrase', ['--new', 'env:ETCD_STATE_PASSPHRASE'], fetched)
+  await run('state resolve', ['--keep', 'local'], fetched)
+  const copies = mkdtempSync(join(site.folder, 'copies'))
+  const copy = join(copies, 'main-2026-11-21T06-00-00Z-node1')
+  await run('snapshot save', [`${copy}.db`], fetched)
+  const sealed = await hostOutput('node1', 'base64 /var/lib/etcd-deploy/*.shared/main.age')
+  writeFileSync(`${copy}.state.age`, Buffer.from(sealed, 'base64'))
+  await labReset(['node1'])
+  await run('state restore', [copies, '--yes'], inNew('restored'))
+  expect(await hostOutput('node1', 'etcdctl-etcd-main get kept --print-value-only')).toBe('yes\n')
 })
 
 test('no command was left out', () => {

@@ -3,13 +3,15 @@ import { join } from 'node:path'
 import { prometheusName as name } from '../../desired/client-certificate.ts'
 import { isClientRevoked } from '../../desired/revoked-clients.ts'
 import { refusedError } from '../../base/errors.ts'
+import type { Cluster } from '../../inventory/model.ts'
 import { bundleOf } from '../../pki/certificate.ts'
 import { newestOf } from '../../pki/client-files.ts'
 import { isDue } from '../../pki/reissue.ts'
+import type { PkiStore } from '../../pki/store.ts'
 import { confirmOverwrite, issueClient, writeClientFiles } from '../certificates/api.ts'
 import { needStore, type LocalSession } from '../../session/local-session.ts'
 import { writeFiles } from '../../session/write-files.ts'
-import type { TlsFiles } from './scrape.ts'
+import { targetOf, type TlsFiles } from './scrape.ts'
 
 /** Writes what Prometheus needs for https into `out`, and returns the paths that these files have in `dir`. */
 export async function writeCertificates(session: LocalSession, out: string, dir: string): Promise<TlsFiles> {
@@ -43,6 +45,15 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
   )
   printNote(`to renew the certificate on its machine automatically, set tls.clients.${name}.deliver`)
   return filesIn(dir)
+}
+
+/** Whether the command must issue a certificate for Prometheus. */
+export function issuesCertificate(cluster: Cluster, store: PkiStore | undefined): boolean {
+  const isScrapedByHttps = cluster.nodes.some((node) => targetOf(cluster, node).scheme === 'https')
+  const isDelivered = cluster.deliveries?.some(({ client }) => client === name) === true
+  const leaf = store && newestOf(store, name)
+  const isMissing = leaf === undefined || isDue(leaf.certificate, new Date())
+  return cluster.tls.mode === 'mutual' && isScrapedByHttps && !isDelivered && isMissing
 }
 
 function filesIn(dir: string): TlsFiles {

@@ -9,7 +9,7 @@ import { withLocalSession, type LocalSession } from '../../session/local-session
 import type { CommonOptions } from '../../session/options.ts'
 import { writeFiles } from '../../session/write-files.ts'
 import { rulesOf } from './alert.ts'
-import { writeCertificates } from './certificates.ts'
+import { issuesCertificate, writeCertificates } from './certificates.ts'
 import { dashboardOf } from './dashboard.ts'
 import { memberAlerts } from './member-alerts.ts'
 import { scrapeJob, targetOf } from './scrape.ts'
@@ -21,7 +21,7 @@ export interface MonitoringOptions extends CommonOptions {
 }
 
 export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
-  return withLocalSession(options, async (session) => {
+  return withLocalSession({ ...options, changes: 'monitoring', changesIf: issuesCertificate }, async (session) => {
     const { cluster, printNote } = session
     const out = resolve(options.out)
     const dir = options.dir ?? out

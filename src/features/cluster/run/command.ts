@@ -33,6 +33,7 @@ export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<
         await answerPlan(session, options, { inPki: await toBeMade(observed), waves })
         return exitCode.done
       }
+      if (playbook.about !== 'hosts') await session.sharing?.beforeApplying('certificates')
       askBeforeDowntime(provider, playbook.stages, session, options)
       await converge(playbook.stages, provider, contextOf(session, options))
       return exitCode.done
