@@ -17,7 +17,7 @@ const usage = `npm run demo [-- --yes]     create an etcd cluster with TLS on th
 npm run demo -- --down     delete the containers and the cluster`
 
 const next = `
-What to try next:
+What to try next (docs/tutorial.md has more):
   npx etcd-deploy status inventory.example.ts
   npm run lab -- ssh node1 sudo etcdctl endpoint health --cluster
   edit \`settings\` in inventory.example.ts, then: npx etcd-deploy plan inventory.example.ts

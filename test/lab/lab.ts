@@ -69,6 +69,13 @@ export async function labReset(names?: HostName[]): Promise<HostName[]> {
   return wanted
 }
 
+/** Creates one host again, and keeps the demo's pki/, because its cluster lives on in the other hosts. */
+export async function labWipe(name: HostName): Promise<void> {
+  ensureState()
+  await removeContainers([name])
+  await start([name], await ensureImage(() => {}), [name])
+}
+
 /** Deletes hosts and network. The image, the keys and the releases stay cached. */
 export async function labDown({ engine = false, say = () => {} }: { engine?: boolean; say?: Say } = {}): Promise<void> {
   if (engineWasKilled()) await ensureEngine(say)
@@ -102,12 +109,16 @@ async function existing(): Promise<HostName[]> {
 }
 
 async function remove(names: HostName[]): Promise<void> {
+  await removeContainers(names)
+  // inventory.example.ts uses these hosts.
+  if (names.some((name) => ['node1', 'node2', 'node3'].includes(name))) forgetClusters()
+}
+
+async function removeContainers(names: HostName[]): Promise<void> {
   if (names.length === 0) return
   names.forEach(endShells)
   const { code, stderr } = await docker(['rm', '-f', '-v', ...names.map((name) => labHost(name).container)])
   if (code !== 0) throw new LabError(stderr.trim())
-  // inventory.example.ts uses these hosts.
-  if (names.some((name) => ['node1', 'node2', 'node3'].includes(name))) forgetClusters()
 }
 
 async function start(names: HostName[], image: string, made: HostName[]): Promise<void> {

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
-import { isHostName, labDown, labHost, labReset, labStatus, labUp, nodes } from './lab.ts'
+import { isHostName, labDown, labHost, labReset, labStatus, labUp, labWipe, nodes } from './lab.ts'
 import { LabError } from './process.ts'
 import { prepareReleases } from './releases/prepare.ts'
 import { releasePort, startReleaseServer } from './releases/server.ts'
@@ -15,6 +15,7 @@ const usage = `npm run lab -- COMMAND
      [--suite NAME]            with this release of Debian, until down: ${suiteNames} (default ${defaultSuite})
   down [--engine]              delete hosts and network, and stop the Docker engine if the lab started it
   reset [NODE...]              create the hosts again with the same keys
+  wipe NODE                    the same for one host of the demo, whose certificates stay
   status                       list the hosts
   ssh [USER@]NODE [CMD...]     log in as deploy (default), root or ops
   releases                     download or build the etcd releases for the tests
@@ -43,6 +44,10 @@ const commands: Record<string, (args: string[]) => Promise<void>> = {
   reset: async (args) => {
     const names = args.map(hostNamed)
     console.log(`created again: ${(await labReset(names.length > 0 ? names : undefined)).join(', ')}`)
+  },
+  wipe: async ([name = '']) => {
+    await labWipe(hostNamed(name))
+    console.log(`${name} is an empty host now`)
   },
   status: printStatus,
   ssh: async ([target = '', ...command]) => {

@@ -23,7 +23,11 @@ export interface Followed {
 }
 
 /** Runs all commands of the page in their order. */
-export async function follow(page: string, reader: Reader, { names = [], steps = {} }: Followed): Promise<void> {
+export async function follow(
+  page: string,
+  reader: Pick<Reader, 'type'>,
+  { names = [], steps = {} }: Followed,
+): Promise<void> {
   const times = new Map<string, number>()
   for (const { line, text } of commandLines(page)) {
     const time = times.get(text) ?? 0

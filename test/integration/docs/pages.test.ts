@@ -13,6 +13,7 @@ import { members } from './members.ts'
 import { readerAt } from './reader.ts'
 import { restores } from './restores.ts'
 import { sharedState } from './shared-state.ts'
+import { tutorial } from './tutorial.ts'
 import { undo } from './undo.ts'
 import { upgrades } from './upgrades.ts'
 
@@ -29,6 +30,7 @@ test('every page with commands is followed, and no expectation is about a comman
     restores,
     sharedState,
     signer,
+    tutorial,
     undo,
     upgrades,
   ].flatMap((pagesOf) => Object.entries(pagesOf(site, readerAt(site))))
