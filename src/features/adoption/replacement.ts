@@ -1,5 +1,6 @@
 import { refusedError } from '../../base/errors.ts'
-import { isAddress } from '../../inventory/address.ts'
+import type { Node } from '../../inventory/model.ts'
+import { endpoints, wished } from '../../inventory/move.ts'
 import type { FoundMembers } from './during-adoption.ts'
 import { namedInventory, type CommonOptions } from '../../session/options.ts'
 import { askForConsent, type ConsentOptions } from './differences/consent.ts'
@@ -26,16 +27,20 @@ export async function confirmReplacement(
     })
   }
   const running = [...etcds.values()]
-  // An IP address in `--with` replaces the DNS name, and the member then listens only there.
-  const dead =
-    etcds.has(name) || isAddress(options.with ?? '') ? [] : cluster.nodes.filter((node) => node.name === name)
+  const unknown =
+    etcds.has(name) && options.with === undefined ? [] : cluster.nodes.filter((node) => node.name === name)
   const differences = [
     ...compareMembers(cluster, pairs, futurePki(cluster, running, { store })).differences,
-    ...dead.flatMap((node) => widerSockets(node, running)),
+    ...unknown.flatMap((node) => widerSockets(movedTo(node, options.with), running)),
   ]
   if (!differences.some(({ access }) => access !== undefined)) return
   emit({ type: 'note', message: `${name} will run as the other members would after their conversion` })
   const moved = options.with === undefined ? '' : ` --with ${options.with}`
   const command = `etcd-deploy member replace ${name}${moved}${namedInventory(options)} ${accessOption}`
   await askForConsent(session, differences, options, command)
+}
+
+/** At an IP address the member listens only there, and at a DNS name on all addresses. */
+function movedTo(node: Node, address: string | undefined): Node {
+  return address === undefined ? node : { ...node, ...wished(endpoints(node), { node: node.name, address }) }
 }

@@ -4,12 +4,16 @@ import type { Session } from '../../../../src/session/session.ts'
 import { compared, started, usualFlags } from './compared.ts'
 
 /** s2 is dead, and SSH knows it as `address`. */
-async function adopted(address: string, flags: Record<string, string> = {}) {
+async function adopted(
+  address: string,
+  flags: Record<string, string> = {},
+  hostOf = (index: number) => `s${index}.corp`,
+) {
   const named = (index: number) =>
     started(index, {
       ...usualFlags(index, 'http'),
-      'initial-advertise-peer-urls': `http://s${index}.corp:2380`,
-      'advertise-client-urls': `http://s${index}.corp:2379`,
+      'initial-advertise-peer-urls': `http://${hostOf(index)}:2380`,
+      'advertise-client-urls': `http://${hostOf(index)}:2379`,
       ...flags,
     })
   const living = await named(1)
@@ -32,6 +36,12 @@ test('shows that a dead member with only a DNS name will listen on all addresses
   expect(JSON.stringify(emit.mock.calls)).toMatch(/s2 +peer sockets \(!\) +unknown +all addresses/)
   await expect(replace({ allowAccessChanges: true })).resolves.toBeUndefined()
   await expect(replace({ with: '10.0.0.9' })).resolves.toBeUndefined()
+})
+
+test('asks before a member moves to a DNS name, at which it will listen on all addresses', async () => {
+  const { replace } = await adopted('10.0.0.2', {}, (index) => `10.0.0.${index}`)
+  await expect(replace({ with: '10.0.0.9' })).resolves.toBeUndefined()
+  await expect(replace({ with: 'new.corp' })).rejects.toThrow('client sockets; peer sockets')
 })
 
 test.each([
