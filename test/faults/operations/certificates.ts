@@ -9,9 +9,11 @@ import { expectDone } from '../../integration/support/run-events.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
+import { companyCa } from '../../unit/pki/signer/company-ca.ts'
 
 let revoked = 0
 let delivered = 0
+let signers = 0
 
 export const certificateOperations: readonly Operation[] = [
   {
@@ -43,6 +45,28 @@ export const certificateOperations: readonly Operation[] = [
         follow: true,
         async end() {
           expect(await storeOf(cluster.site)).toMatchObject({ generation: next, trusted: [next] })
+        },
+      }
+    },
+  },
+  {
+    command: 'rotate-certs',
+    variant: 'to a signer',
+    clients: 'served',
+    long: true,
+    leavesOther: true,
+    async begin(cluster) {
+      const { site } = cluster
+      // Each trial has another CA, so a later one moves from signer to signer.
+      const ca = companyCa(`Company ${++signers}`)
+      site.edit({ tls: { ...site.inventory.tls, signer: { ca: ca.chain, signWith: ca.signWith() } } })
+      return {
+        args: ['--ca', '--no-pause'],
+        clients: () => cluster.clients(),
+        follow: true,
+        async end() {
+          const store = await storeOf(site)
+          expect(store.trust().peer.map(({ name }) => name.cn)).toEqual([`Company ${signers} Issuing CA`])
         },
       }
     },
