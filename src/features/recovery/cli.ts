@@ -14,6 +14,7 @@ export function addRecover(root: Command, end: (code: ExitCode) => void): void {
     .option('--abort', abort)
     .option('--gone <nodes>', 'confirm that these hosts are dead or switched off (names, separated by commas)')
     .option('--from <source>', 'use this node, backup, snapshot file or directory of copies instead of the newest data')
+    .option('--cluster-id <id>', 'with a directory in --from: choose the cluster, if there are copies of several')
     .option('--no-journal', noJournal)
     .option('--skip-hash-check', `with --from: ${skipHashCheck}`)
     .action(async (options) => end(await (await import('./recover/command.ts')).recover(options)))

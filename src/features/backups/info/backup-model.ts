@@ -61,4 +61,6 @@ export interface BackupDisk {
   databaseBytes: number
   /** True if the data or the log of the member is on the same file system. */
   isShared: boolean
+  /** Absent if the host has no journal. */
+  journalBytes?: number
 }

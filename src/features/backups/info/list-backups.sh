@@ -10,6 +10,10 @@ disk=$(existing_part "$directory") data_size=$(database_size)
 [ -e "$data" ] || data=$(existing_part "$data")
 printf '%s\n' "free=$(free_in "$disk")" "database=$data_size" "reserve=$(reserve_in "$disk" "$data_size")"
 if shares_disk "$disk"; then echo shared=yes; fi
+for journal in "$directory"/*/journal; do
+  [ ! -d "$journal" ] || journal_size=$((${journal_size:-0} + $(du -sk "$journal" 2>/dev/null | cut -f 1) + 0))
+done
+[ -z "${journal_size:-}" ] || echo "journal=$journal_size"
 for unit in backup backup-test; do
   [ "$(systemctl show "$service-$unit.service" -p ActiveState)" = ActiveState=failed ] || continue
   cause=$(journalctl -u "$service-$unit.service" -n 8 --no-pager -o cat | sed -n 's/^\(backup failed\|test failed\|cannot test\): //p' | tail -n 1)

@@ -15,6 +15,7 @@ export function parseBackups(cluster: Cluster, host: string, output: string, now
       reserveBytes: bytes('reserve'),
       databaseBytes: bytes('database'),
       isShared: facts.has('shared'),
+      ...(facts.has('journal') && { journalBytes: bytes('journal') }),
     },
     failed: { backup: facts.get('backup'), test: facts.get('backup-test') },
   }

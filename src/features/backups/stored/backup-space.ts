@@ -25,7 +25,7 @@ export function keepProblems({ keep, directory }: Backup, listed: ListedHost): P
   const beside = isShared ? ` beside the ${bytesText(reserveBytes)} that stay free for etcd` : ''
   return [
     warningOn(listed.host, {
-      message: `backup.keep asks for up to ${count} backups of ${bytesText(databaseBytes)}, but ${directory} has room for ${fitting}${beside}`,
+      message: `backup.keep asks for up to ${count} backups of ${bytesText(databaseBytes)}, but ${directory} has room for ${fitting}${beside}${journalText(listed)}`,
       next: moreRoom,
     }),
   ]
@@ -37,7 +37,7 @@ export function lowSpaceProblems({ directory }: Backup, listed: ListedHost): Pro
   if (freeBytes >= reserveBytes + databaseBytes) return []
   const disk = isShared ? `the disk of etcd's data and the backups` : 'the disk of the backups'
   const needs = isShared ? 'etcd and the next backup need' : 'the next backup needs'
-  const used = `the backups in ${directory} take ${bytesText(usedBytes(listed))}`
+  const used = `the backups in ${directory} take ${bytesText(usedBytes(listed))}${journalText(listed)}`
   return [
     warningOn(listed.host, {
       message: `only ${bytesText(freeBytes)} are free on ${disk}, and ${needs} ${bytesText(reserveBytes + databaseBytes)}; ${used}`,
@@ -48,6 +48,10 @@ export function lowSpaceProblems({ directory }: Backup, listed: ListedHost): Pro
 
 const moreRoom =
   'make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: etcd-deploy up'
+
+function journalText({ disk: { journalBytes } }: ListedHost): string {
+  return journalBytes === undefined ? '' : `; the journal takes ${bytesText(journalBytes)}`
+}
 
 function usedBytes({ backups }: ListedHost): number {
   return backups.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)

@@ -90,6 +90,7 @@ function recentDrop(chosen: BackupJson, older: readonly BackupJson[]): Problem[]
       message: `the number of keys dropped from ${keys} to ${drop?.keys} before ${chosen.name} was saved; the last backup before the drop is ${name}`,
       next: [
         `if the keys were deleted by mistake, restore that one: etcd-deploy snapshot restore ${name}, with --replace if the cluster exists`,
+        `or bring back only these keys, while the cluster serves: etcd-deploy keys restore PREFIX --from ${name}`,
         `until its next compaction, a running cluster still has them: etcdctl get PREFIX --prefix --rev ${revision}`,
       ],
     }),

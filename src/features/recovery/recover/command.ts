@@ -6,6 +6,7 @@ import { planRecovery } from './plan.ts'
 
 export interface RecoverOptions extends RestorationOptions {
   from?: string
+  clusterId?: string
   /** False after `--no-journal`. */
   journal?: boolean
 }

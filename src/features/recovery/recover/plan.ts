@@ -57,7 +57,8 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
   const command = `etcd-deploy recover${goneOption(now)}${withoutJournal ? ' --no-journal' : ''}${namedInventory(options)}`
   const skipHashCheck = options.skipHashCheck === true
   const unproven = skipHashCheck ? ' --skip-hash-check' : ''
-  const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}`
+  const chosenId = options.clusterId === undefined ? '' : ` --cluster-id ${quoteFileName(options.clusterId)}`
+  const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}${chosenId}`
   const record = await recordOf(whole, found, now, { name: recoverName, finish, args: { from, withoutJournal } })
   const { replaced } = restorationOf(record)
   const attempts = [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
@@ -87,7 +88,16 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
         await confirmGone(now, named, finish)
         return rescueWrites(now)
       }
-      const search = { observed, clusterId, from, command, skipHashCheck, attempts, journal: withoutJournal !== true }
+      const search = {
+        observed,
+        clusterId,
+        from,
+        command,
+        skipHashCheck,
+        attempts,
+        journal: withoutJournal !== true,
+        ofCopies: options.clusterId,
+      }
       const sources = await findSources(session, search)
       if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))
         throw noChoice('no host has data or a backup of this cluster', sources, command)

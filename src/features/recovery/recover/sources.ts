@@ -37,6 +37,8 @@ export interface Search {
   from: string | undefined
   skipHashCheck: boolean
   journal: boolean
+  /** The value of `--cluster-id`. */
+  ofCopies: string | undefined
   /** The command line without `--from`. */
   command: string
   /** Unfinished restores through one member that cannot be completed. */
@@ -53,7 +55,7 @@ export async function findSources(session: Session, search: Search): Promise<Fou
   if (from === undefined || found.some(({ name }) => name === from)) return found
   const copies = copiesIn(resolve(from))
   if (copies !== undefined) {
-    const choice = { moment: undefined, presentId: clusterId, journal: search.journal }
+    const choice = { moment: undefined, clusterId: search.ofCopies, presentId: clusterId, journal: search.journal }
     const point = await choosePoint(session, await openArchive(session, copies), choice)
     return [...found, sourceAt(point, from)]
   }

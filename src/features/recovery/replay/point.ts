@@ -51,6 +51,19 @@ export async function choosePoint(session: Session, archive: Archive, choice: Po
       message: `${newer.file} is newer, but has no description, so its cluster is unknown`,
       next: ['to use it, name this file instead of the directory'],
     })
+  const [last] = archive.backups
+  // An old copy of pki/ has the ID from before a restore.
+  if (
+    archive.copies !== undefined &&
+    choice.clusterId === undefined &&
+    last !== undefined &&
+    last.clusterId !== backup.clusterId
+  )
+    session.emit({
+      type: 'warning',
+      message: `${last.name} is a later backup, but of the cluster ${last.clusterId}`,
+      next: [`to use the data of that cluster, add --cluster-id ${last.clusterId}`],
+    })
   return point
 }
 

@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest'
+import type { RunEvent } from '../../../../src/engine/events.ts'
+import type { Moment } from '../../../../src/etcd/moment.ts'
+import { Journal } from '../../../../src/features/journal/read/journal.ts'
+import type { Archive } from '../../../../src/features/recovery/replay/archive.ts'
+import { choosePoint, type PointChoice } from '../../../../src/features/recovery/replay/point.ts'
+import type { Session } from '../../../../src/session/session.ts'
+import { cluster } from '../../observe/samples.ts'
+import { backupAt } from '../backups/samples.ts'
+
+const atHour = (hour: number): number => Date.UTC(2026, 0, 1, 0, 60 * hour)
+const backup = (hour: number, revision: number, clusterId = 'a') =>
+  backupAt(new Date(atHour(hour)).toISOString(), { name: `at-${hour}`, revision, clusterId, keys: null })
+
+/** One revision each minute. The journal has a gap from 4 to 5 o'clock, and ends at 9. */
+const marks = [2, 3, 4, 5, 7, 9].map((hour) => ({ timeMs: atHour(hour), revision: 60 * hour }))
+const segments = [
+  { after: 60, last: 240 },
+  { after: 300, last: 540 },
+].map((range) => ({
+  ...range,
+  file: '',
+  node: 'node1',
+  clusterId: 'a',
+  sizeBytes: 1,
+  fromMs: 0,
+  toMs: atHour(range.last / 60),
+}))
+
+async function chosen(choice: Partial<PointChoice>, { backups = [backup(6, 360), backup(1, 60)], damaged = '' } = {}) {
+  const said: string[] = []
+  const emit = (event: RunEvent) => 'message' in event && said.push(event.message)
+  const session = { cluster: cluster(), connections: new Map(), emit } as unknown as Session
+  const journal = new Journal(segments, {
+    bytes: () => Promise.reject(new Error('unused')),
+    marks: () => Promise.resolve(marks),
+  })
+  const archive: Archive = {
+    backups,
+    copies: { undescribed: [], isIntact: ({ name }) => Promise.resolve(name !== damaged) },
+    journal: () => Promise.resolve(journal),
+    withFile: () => Promise.reject(new Error('unused')),
+  }
+  const point = await choosePoint(session, archive, { moment: undefined, journal: true, ...choice })
+  return { point: `${point.backup.name} ${point.replay?.revision ?? 'alone'}`, said: said.join('\n') }
+}
+
+const time = (hour: number): { moment: Moment } => ({ moment: { kind: 'time', timeMs: atHour(hour) } })
+const revision = (number: number): { moment: Moment } => ({ moment: { kind: 'revision', revision: number } })
+
+test.each<[string, Partial<PointChoice>, string]>([
+  ['all of the journal', {}, 'at-6 540'],
+  ['no journal if the user declines', { journal: false }, 'at-6 alone'],
+  ['no journal for a named backup', { name: 'at-1' }, 'at-1 alone'],
+  ['the last mark before a time', time(3.5), 'at-1 180'],
+  ['a backup that is the last mark', time(6.5), 'at-6 alone'],
+  ['the last revision before a gap', revision(240), 'at-1 240'],
+  ['a revision after the newest backup', revision(361), 'at-6 361'],
+])('takes %s', async (_, choice, expected) => {
+  expect((await chosen(choice)).point).toBe(expected)
+})
+
+test.each<[string, Partial<PointChoice>]>([
+  ['a time before all backups', time(0.5)],
+  ['a time after a gap', time(5.5)],
+  ['a revision in a gap', revision(241)],
+  ['a revision after the end', revision(541)],
+  ['a revision that the named backup does not reach', { ...revision(400), name: 'at-1' }],
+])('refuses %s, and shows the spans', async (_, choice) => {
+  await expect(chosen(choice)).rejects.toMatchObject({
+    code: 'moment-not-restorable',
+    answered: expect.stringMatching(/revisions 360 to 540.*\n.*revisions 60 to 240/),
+  })
+})
+
+test('an earlier backup replaces a damaged copy, and the writes beyond the gap are named', async () => {
+  expect(await chosen({}, { damaged: 'at-6' })).toEqual({
+    point: 'at-1 240',
+    said: expect.stringContaining('lacks revision 241, so the later writes up to revision 540 cannot be restored'),
+  })
+})
+
+test('an old copy of pki/ does not hide the copies of a later cluster', async () => {
+  const backups = [backup(12, 5000, 'b'), backup(6, 360)]
+  expect((await chosen({ presentId: 'a' }, { backups })).said).toContain(
+    'at-12 is a later backup, but of the cluster b',
+  )
+})
