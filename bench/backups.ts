@@ -4,7 +4,7 @@ import { clientsOf } from '../test/integration/support/cluster.ts'
 import { expectDone } from '../test/integration/support/run-events.ts'
 import { newSite } from '../test/integration/support/site.ts'
 import { hostOutput, labReset, type NodeName } from '../test/lab/lab.ts'
-import { median } from './median.ts'
+import { median, quantile } from './median.ts'
 
 /** Measures how much a backup of 1 GiB raises the latency of writes: `node bench/backups.ts [ROUNDS]`, with a running lab of three hosts. */
 const rounds = Number(process.argv[2] ?? 5)
@@ -76,8 +76,4 @@ async function latenciesDuring(work: Promise<unknown>): Promise<number[]> {
 function text(latencies: number[]): string {
   const [half, most] = [0.5, 0.99].map((share) => quantile(latencies, share).toFixed(1))
   return `50%: ${half} ms, 99%: ${most} ms (${latencies.length} writes)`
-}
-
-function quantile(values: number[], share: number): number {
-  return values.toSorted((one, other) => one - other)[Math.floor(values.length * share)] ?? NaN
 }

@@ -21,3 +21,7 @@ export function medians(rounds: readonly Record<string, number>[]): Record<strin
   const keys = Object.keys(rounds[0] ?? {})
   return Object.fromEntries(keys.map((key) => [key, median(rounds.flatMap((round) => round[key] ?? []))]))
 }
+
+export function quantile(values: number[], share: number): number {
+  return values.toSorted((one, other) => one - other)[Math.floor(values.length * share)] ?? NaN
+}

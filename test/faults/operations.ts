@@ -6,6 +6,7 @@ import { backupOperations } from './operations/backups.ts'
 import { certificateOperations } from './operations/certificates.ts'
 import { checkOperations } from './operations/check.ts'
 import { keyOperations } from './operations/keys.ts'
+import { journalOperations } from './operations/journal.ts'
 import { maintenanceOperations } from './operations/maintenance.ts'
 import { memberOperations } from './operations/members.ts'
 import { recoverOperations } from './operations/recover.ts'
@@ -25,6 +26,7 @@ export const operations: readonly Operation[] = [
   ...adoptOperations,
   ...backupOperations,
   ...keyOperations,
+  ...journalOperations,
   ...recoverOperations,
   ...upgradeOperations,
 ]

@@ -63,7 +63,7 @@ export const backupOperations: readonly Operation[] = [
 ]
 
 /** Checks the timers, and restores the cluster without them. */
-async function endBackups(site: Site, state: 'active' | 'inactive'): Promise<void> {
+export async function endBackups(site: Site, state: 'active' | 'inactive'): Promise<void> {
   for (const host of hosts)
     for (const timer of ['etcd-backup.timer', 'etcd-backup-test.timer'])
       expect(await hostOutput(host, `systemctl is-active ${timer} || :`), host).toBe(`${state}\n`)

@@ -27,6 +27,9 @@ const link = (probes: number, active: string, running = 'b'): Series => ({
   'etcd_network_active_peers{Remote="b"}': active,
   [`etcd_server_id{server_id="${running}",member="node2"}`]: '1',
 })
+const journal = (kind: string, values: string): Series => ({
+  [`etcd_deploy_host_journal_timestamp_seconds{kind="${kind}",member="a"}`]: values,
+})
 const up = (...values: string[]): Series =>
   Object.fromEntries(values.map((value, index) => [`up{member="${index}"}`, value]))
 const cron = (time: string): Series => ({ 'etcd_deploy_status_timestamp_seconds{}': time, 'etcd_deploy_alarm{}': '0' })
@@ -108,6 +111,8 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
   ],
   ['etcdBackupMetricsMissing warning', 30, up('1'), backup('saved')],
   ['etcdBackupNotCopied warning', 51, backup('copied')],
+  ['etcdJournalLags warning', 16, journal('saved', '0'), journal('saved', '0+60')],
+  ['etcdJournalNotCopied warning', 16, journal('copied', '0'), journal('copied', '0+60')],
   ['etcdBackupNotTested warning', 120, backup('tested')],
 ]
 
@@ -118,7 +123,7 @@ test('every rule fires after its duration, and not before', async ({ skip }) => 
     nodes: ['node1', 'node2', 'node3'],
     tls: { mode: 'off' },
     settings: { 'election-timeout': '2s' },
-    backup: { every: '10m', copyWith: ['true', '{file}'] },
+    backup: { every: '10m', journal: '1m', copyWith: ['true', '{file}'] },
   })
   onTestFinished(() => site.remove())
   const { out, rules } = await writeMonitoring(site)
