@@ -16,9 +16,9 @@ find_member() {
 # because etcd accepts the revision of its last compaction, but may have removed the deletions in it (etcd-io/etcd#18089).
 read_changes() {
   count=$((target - last))
-  # A watch never ends by itself. timeout passes the signal on to all processes of the login, too.
-  sh -c 'echo $$; exec "$@"' sh timeout $((60 + count / 100 + $(database_size) / 1024)) "$etcdctl" --endpoints="${from#*=}" \
-    --dial-timeout=3s watch '' --prefix --rev="$last" -w json </dev/null 2>"$work/errors" |
+  # A watch never ends by itself. timeout passes the signal on to all processes of the login, too. The braces keep the shell's report of it out of the log.
+  { sh -c 'echo $$; exec "$@"' sh timeout $((60 + count / 100 + $(database_size) / 1024)) "$etcdctl" --endpoints="${from#*=}" \
+    --dial-timeout=3s watch '' --prefix --rev="$last" -w json || :; } </dev/null 2>"$work/errors" |
     { read -r watch; sed "/\"mod_revision\":${target}[,}]/q" || :; kill "$watch" 2>/dev/null || :; } |
     gzip -1 >"$work/changes" || fail "cannot write to $work"
   # Keys and values are in base64, so they contain none of these characters.

@@ -25,7 +25,9 @@ export class Journal {
       return this.#store.marks(this.segments.filter(({ after, last }) => last >= near.from - 1 && after <= near.to))
     const around = [...Map.groupBy(this.segments, ({ node }) => node).values()].flatMap((own) => {
       // The times in names are rounded down to seconds.
-      const earlier = own.filter(({ toMs }) => toMs + 1000 <= near.timeMs).toSorted((a, b) => b.toMs - a.toMs)
+      const earlier = own
+        .filter(({ toMs }) => toMs + 1000 <= near.timeMs)
+        .toSorted((a, b) => b.toMs - a.toMs || b.last - a.last)
       const later = own.filter(({ fromMs }) => fromMs > near.timeMs).toSorted((a, b) => a.fromMs - b.fromMs)
       const during = own.filter(({ fromMs, toMs }) => fromMs <= near.timeMs && toMs + 1000 > near.timeMs)
       return [...earlier.slice(0, 1), ...during, ...later.slice(0, 1)]

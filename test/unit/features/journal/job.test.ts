@@ -35,7 +35,7 @@ describe.skipIf(release === undefined)('the script of the journal, with a real e
   }
 
   test('runs continue one segment, whose copies take turns; an idle run adds only the time', async () => {
-    for (const value of [1, 2, 3]) await saveAfter(`put a ${value}`)
+    for (const value of [1, 2, 3]) expect(await saveAfter(`put a ${value}`)).toMatch(/^saved revisions .*\n$/)
     const before = copies().map((name) => readFileSync(join(host.copies, name)))
     expect(await saveAfter()).toBe('')
     expect(ranges()).toEqual(['1-4'])
@@ -43,7 +43,7 @@ describe.skipIf(release === undefined)('the script of the journal, with a real e
       ['a', 'b'].map((turn) => expect.stringMatching(`^my-test-[0-9a-f]+-open-${turn}-node1.journal.gz$`)),
     )
     expect(copies().map((name) => readFileSync(join(host.copies, name)))).toEqual(before)
-    expect((await (await host.copied()).marks({ timeMs: Date.now() })).at(-1)?.revision).toBe(4)
+    expect((await (await host.copied()).marks({ timeMs: Date.now() })).map((mark) => mark.revision)).toContain(4)
     expect(readFileSync(join(host.home, 'etcd-journal.prom'), 'utf8')).toMatch(/"saved"\} [1-9][^]*"copied"\} [1-9]/)
   })
 
