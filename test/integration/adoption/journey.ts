@@ -4,7 +4,7 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
-import { expectDone, summaryOf } from '../support/run-events.ts'
+import { expectDone, notesOf, summaryOf } from '../support/run-events.ts'
 import { foundSite, type FoundSite } from './found-site.ts'
 
 export interface Journey {
@@ -16,6 +16,8 @@ export interface Journey {
   isReverted?: boolean
   /** Without the key of the CA, the members trust a second one. */
   changesAccess?: boolean
+  /** The snapshot before the conversion stays on a host. */
+  usesBackup?: boolean
   /** The exit code of `member list` before the conversion. */
   listCode?: number
   /** Defines further tests for the converted cluster. */
@@ -26,7 +28,15 @@ export type Hosts = readonly [NodeName, ...NodeName[]]
 
 /** Tests that a cluster of this kind is adopted with the same members, data and clients. */
 export function testJourney(journey: Journey, hosts: Hosts): void {
-  const { kind, flags = [], isReverted = false, changesAccess = false, listCode = 0, later } = journey
+  const {
+    kind,
+    flags = [],
+    isReverted = false,
+    changesAccess = false,
+    usesBackup = false,
+    listCode = 0,
+    later,
+  } = journey
   const keepsQuorum = hosts.length >= 3
   const yes = ['--yes', ...(keepsQuorum ? [] : ['--allow-downtime'])]
   const convert = [...yes, ...(changesAccess ? ['--allow-access-changes'] : [])]
@@ -58,7 +68,10 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
     })
 
     test('adopt --convert changes one member after the other', async () => {
-      await observed(site, () => site.run('adopt --convert', ...convert))
+      const run = await observed(site, () =>
+        site.run('adopt --convert', ...convert, ...(usesBackup ? ['--use-backup'] : [])),
+      )
+      if (usesBackup) expect(notesOf(run)).toMatch(/snapshot saved on \S+: \/var\/backups\//)
       const ids = idsOf(members)
       members = await membersOf(site)
       expect(idsOf(members)).toEqual(ids)
