@@ -1,0 +1,69 @@
+import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { programNow } from '../../../test/gate/where-run.ts'
+import { newSite } from '../../../test/integration/support/site.ts'
+import { cache } from '../../../test/lab/folders.ts'
+import { labReset, labUp } from '../../../test/lab/lab.ts'
+import { printError } from '../../../test/lab/print-error.ts'
+import { LabError, mustRun } from '../../../test/lab/process.ts'
+import { unpackRelease, type Release } from '../../release.ts'
+import { snapshotOfSize } from '../database.ts'
+import { hosts, journey, keptShare, saveJournal } from './journey.ts'
+import { trialPage } from './page.ts'
+import { runStep, type Step } from './step.ts'
+
+const usage = `npm run bench:trial -- GIB [--publish]
+Takes a database of this size, 0.1 to 8 GiB, through restore, backup, test, space --reclaim, member add, member replace and recover.
+It needs free disk space of seven times the size, and memory of three times. --publish writes bench/large/trial/README.md.`
+
+const say = (line: string): void => void process.stderr.write(`${line}\n`)
+const folder = mkdtempSync(join(tmpdir(), 'etcd-trial-'))
+try {
+  const options = { publish: { type: 'boolean', default: false } } as const
+  const { values, positionals } = parseArgs({ options, allowPositionals: true })
+  const gibibytes = Number(positionals.join(' '))
+  if (!(gibibytes >= 0.1 && gibibytes <= 8)) throw new LabError(usage)
+  await labUp({ hosts: hosts.length, say })
+  await labReset(hosts)
+  await trial(gibibytes, await unpackRelease(folder), values.publish)
+} catch (error) {
+  process.exitCode = printError(error, usage)
+} finally {
+  rmSync(folder, { recursive: true })
+}
+
+async function trial(gibibytes: number, release: Release, publishes: boolean): Promise<void> {
+  const { bavail, bsize } = statfsSync(cache)
+  if (bavail * bsize < 7 * gibibytes * 2 ** 30) throw new LabError(`${cache} needs ${7 * gibibytes} GiB of free space`)
+  const about = { gibibytes, version: release.version, program: await programNow() }
+  const megabytes = Math.ceil((gibibytes * 2 ** 30) / 1e6 / keptShare)
+  const logs = join(cache, 'bench/trial')
+  rmSync(logs, { recursive: true, force: true })
+  mkdirSync(logs, { recursive: true })
+  say(`writing ${megabytes} MB; this snapshot and the logs stay in ${join(cache, 'bench')}`)
+  const snapshot = await snapshotOfSize(megabytes, release)
+  // Near the quota, a little free space is reason enough for a defragmentation.
+  const settings = { 'quota-backend-bytes': Math.ceil(1.15e6 * megabytes) }
+  const site = await newSite({ nodes: ['node1'], version: release.version, settings })
+  const steps: Step[] = []
+  try {
+    await journey(site, snapshot, async (name, ...args) => {
+      const step = await runStep(site, logs, name, args)
+      steps.push(step)
+      say(JSON.stringify(step))
+      if (step.code !== 0) process.exitCode = 1
+      return step.code === 0
+    })
+  } finally {
+    process.stdout.write(trialPage(about, steps))
+    await saveJournal(logs)
+    site.remove()
+    await labReset(hosts)
+  }
+  if (!publishes) return
+  const page = join(import.meta.dirname, 'README.md')
+  writeFileSync(page, trialPage(about, steps))
+  await mustRun('oxfmt', [page])
+}
