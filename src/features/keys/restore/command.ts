@@ -57,6 +57,8 @@ async function restore(run: Run, request: Request): Promise<ExitCode> {
       }
       if (!isKept) await plan.file.begin()
       isKept = true
+      // The writes run no script on a host, which is what the history notices by itself.
+      locked.fence.log?.onChange()
       return applyPlan(locked, member, plan, options)
     })
   } finally {
