@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { relative } from 'node:path'
+import { relative, resolve } from 'node:path'
 
 import { usageError } from '../../../base/errors.ts'
 import { pathText } from '../../../inventory/describe.ts'
@@ -50,7 +50,8 @@ export function inventoryOption({ file }: Cluster): string | undefined {
   return /^((inventory|etcd-deploy\.config)\.m?[jt]s|inventory\.json)$/.test(name) ? undefined : name
 }
 
-function needsOf(cluster: Cluster): string[] {
+/** Lists the secrets and files of the inventory that this controller lacks. */
+export function needsOf(cluster: Cluster): string[] {
   const { state, file, binaries } = cluster
   const examined = examineInventory(state?.declared, { file, connects: true })
   const keys =
@@ -65,7 +66,12 @@ function needsOf(cluster: Cluster): string[] {
       ? [`binaries: ${source.path}`]
       : [],
   )
-  return [...new Set([...secrets, ...keys, ...programs])].map((line) => `  ${line}`)
+  const { signer } = cluster.pki
+  const program = (signer?.signWith ?? []).slice(0, 1).filter((word) => word.includes('/'))
+  const ofSigner = (signer === undefined ? [] : [signer.ca, ...program.map((word) => resolve(signer.folder, word))])
+    .filter((path) => !existsSync(path))
+    .map((path) => `tls.signer: ${path}`)
+  return [...new Set([...secrets, ...keys, ...programs, ...ofSigner])].map((line) => `  ${line}`)
 }
 
 function sourcesIn(value: unknown): SecretSource[] {

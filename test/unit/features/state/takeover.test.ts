@@ -7,6 +7,7 @@ import { meaningOf } from '../../../../src/features/state/inventory.ts'
 import { offeredState } from '../../../../src/session/inventory/offer-state.ts'
 import { newestCopy } from '../../../../src/features/state/takeover/copies.ts'
 import { resolved } from '../../../../src/features/state/takeover/resolved.ts'
+import { needsOf } from '../../../../src/features/state/takeover/settle.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'
 import { hostNames, inventory, quickVault, twoControllers, value } from './controllers.ts'
 
@@ -28,6 +29,20 @@ test('the meaning of an inventory leaves out what belongs to one controller', ()
 test('inventories with state are equal if they mean the same, so that commands can verify their edits', () => {
   const [one, other] = [value, { ...value, tls: { mode: 'mutual' } }].map((raw) => resolved(raw, '/etc/inventory.ts'))
   expect(isDeepStrictEqual(one, other) && JSON.stringify(one) === JSON.stringify(other)).toBe(true)
+})
+
+test('a new controller learns which secrets and files it lacks', () => {
+  const folder = folderWith({ present: 'secret' })
+  const raw = {
+    ...value,
+    state: { passphrase: { file: 'present' } },
+    ssh: { key: 'ops_key', sudo: { password: { env: 'UNSET_SUDO_PASSWORD' } } },
+    tls: { signer: { ca: 'company.crt', signWith: ['./sign.sh', '{request}', '{certificate}', '{use}'] } },
+  }
+  const needs = ['UNSET_SUDO_PASSWORD', 'ops_key', 'company.crt', 'sign.sh']
+  expect(needsOf(resolved(raw, join(folder, 'inventory.ts')))).toEqual(
+    needs.map((each) => expect.stringContaining(each)),
+  )
 })
 
 test('init and adopt take the source of the passphrase from a flag or an answer, and never repeat a wrong one', async () => {
