@@ -91,7 +91,11 @@ export function diffText({ source, revision, counts, keys }: KeysDiffJson): stri
   const sums = [...changeKinds, 'unchanged' as const].map((kind) => `${keysText(counts[kind])} ${kind}`)
   const leased = counts.leased === 0 ? '' : `; keys restore leaves out ${keysText(counts.leased)} with a lease`
   const heading = `then: ${sourceText(source)}\nnow:  revision ${revision}`
-  return [heading, listed.join('\n'), sums.join(', ') + leased].filter((part) => part !== '').join('\n\n')
+  const isEmpty = Object.values(counts).every((count) => count === 0)
+  const total = isEmpty
+    ? 'no such key exists, then or now: check the prefix, in which * is no wildcard'
+    : sums.join(', ') + leased
+  return [heading, listed.join('\n'), total].filter((part) => part !== '').join('\n\n')
 }
 
 function linesOf({ key, change, hasLease, kubernetes, values }: DifferenceJson): string[] {

@@ -44,7 +44,7 @@ export function logText(log: KeysLogJson, named: string, colors: Colors): string
   const hint = worst ?? changes.at(-1)
   const subject = worst === undefined ? 'the last change' : `the deletion of ${keysText(worst.count)}`
   const lines = [
-    changes.length === 0 ? 'these keys have no changes' : `${tableOf(changes, colors)}\n`,
+    changes.length === 0 ? 'no change of these keys was found' : `${tableOf(changes, colors)}\n`,
     from <= to && `searched the revisions ${from} to ${to}`,
     ...missing.map(
       (span) => `etcd has compacted the revisions ${span.from} to ${span.to}, so their changes are unknown`,

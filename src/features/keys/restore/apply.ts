@@ -39,7 +39,7 @@ export async function applyPlan(
   })
   const ways = ['run the same command again to resume', `or undo what is written so far: ${undo}`]
   const { written, conflicts, tooLarge } = await asChange(session, member, plan).catch((error: unknown) => {
-    if (session.signal.aborted || !(error instanceof DeployError)) throw error
+    if (!(error instanceof DeployError) || error.exitCode === exitCode.interrupted) throw error
     const { code, message, host, tried, answered, next } = error
     throw new DeployError({ code, message, host, tried, answered, next: [...next, ...ways], cause: error })
   })

@@ -1,5 +1,6 @@
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
 import { traitsOf } from '../../../engine/operation-traits.ts'
+import { AnotherRun } from '../../../engine/locks.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { checkUnfinished, unfinishedOperation } from '../../../preflight/unfinished.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
@@ -14,7 +15,7 @@ import { answerRestored, applyPlan } from './apply.ts'
 import { cautions, checkRoom, limitsOf } from './checks.ts'
 import { begunText, newPlan, resumedPlan, type Plan } from './plan.ts'
 import { leftOutLines } from './preview.ts'
-import { requestOf, undoCommand, type Request, type RestoreOptions } from './request.ts'
+import { requestOf, resumes, undoCommand, type Request, type RestoreOptions } from './request.ts'
 import { UndoFile } from './undo-file.ts'
 
 export function keysRestore(text: string, options: RestoreOptions): Promise<ExitCode> {
@@ -46,8 +47,14 @@ async function restore(run: Run, request: Request): Promise<ExitCode> {
   const interrupted = await interruptedRun(run, request)
   const plan = await (interrupted ? resumedPlan(interrupted) : newPlan({ ...run, ...request }, request, options))
   let isKept = plan.isResumed
+  const keep = async (): Promise<void> => {
+    if (!isKept) await plan.file.begin()
+    isKept = true
+  }
   try {
     const hasWrites = await confirmed(run, plan)
+    // If another run has the locks, etcd may compact the old values before it ends.
+    if (hasWrites && target.kind !== 'undo') await keep()
     return await withLocks(session, async (locked) => {
       // A restore that is undone must not be resumed.
       if (target.kind === 'undo') await target.file.finish()
@@ -55,12 +62,15 @@ async function restore(run: Run, request: Request): Promise<ExitCode> {
         answerRestored(session, options, { written: 0, conflicts: [], leftOut: plan.leftOut, undoFile: null })
         return exitCode.done
       }
-      if (!isKept) await plan.file.begin()
-      isKept = true
+      await keep()
       // The writes run no script on a host, which is what the history notices by itself.
       locked.fence.log?.onChange()
       return applyPlan(locked, member, plan, options)
     })
+  } catch (error) {
+    if (isKept && error instanceof AnotherRun)
+      error.next.push('then run the same command again: the old values are saved, also from a compaction')
+    throw error
   } finally {
     if (!isKept) await plan.file.discard()
   }
@@ -71,7 +81,7 @@ async function interruptedRun({ session, member, options }: Run, request: Reques
   const files = await UndoFile.unfinished(session.state.snapshotFolder(), session.cluster.name)
   const undone = request.target.kind === 'undo' ? request.target.file.path : undefined
   const ours = files.filter(({ header, path }) => header.clusterId === member.clusterId && path !== undone)
-  const own = ours.findLast(({ header }) => header.command === request.command)
+  const own = ours.findLast(({ header }) => resumes(request, header, Date.now()))
   const named = namedInventory(options)
   for (const file of ours.filter((each) => each !== own))
     session.emit({

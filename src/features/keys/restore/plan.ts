@@ -1,9 +1,11 @@
 import { refusedError } from '../../../base/errors.ts'
 import { task } from '../../../engine/task.ts'
 import { timeText } from '../../../etcd/moment.ts'
+import { namedInventory } from '../../../session/options.ts'
 import { keyText } from '../key-text.ts'
 import { findPast, type Search } from '../past/find.ts'
 import { sourceText } from '../past/model.ts'
+import { selectionArguments } from '../selection.ts'
 import { readPresent } from '../spools.ts'
 import { Preview } from './preview.ts'
 import type { Request, RestoreOptions } from './request.ts'
@@ -21,15 +23,29 @@ export interface Plan {
 }
 
 /** Compares the target with the present, and writes all values into a file. From then on, the restore needs no other source. */
-export async function newPlan(search: Search, { command, target }: Request, options: RestoreOptions): Promise<Plan> {
+export async function newPlan(
+  search: Search,
+  { command, typed, target }: Request,
+  options: RestoreOptions,
+): Promise<Plan> {
   const { session, member, prefix, range, newSpool } = search
   const aim = target.kind === 'undo' ? ofThisCluster(target.file, member.clusterId) : await findPast(search, target)
+  if ('source' in aim && aim.spool.index.keys.size === 0)
+    session.emit({
+      type: 'warning',
+      message: `no such key existed at ${sourceText(aim.source)}`,
+      next: [
+        'check the prefix, in which * is no wildcard, and the moment, which must be before the deletion',
+        `to find the revision before it: etcd-deploy keys log${selectionArguments(search)}${namedInventory(options)}`,
+      ],
+    })
   const [preview, leftOut] = [new Preview(), nothingLeftOut()]
   const header = {
     cluster: session.cluster.name,
     clusterId: member.clusterId,
     time: new Date().toISOString(),
     command,
+    typed,
     origin: aim instanceof UndoFile ? `the state before the restore of ${begunText(aim)}` : sourceText(aim.source),
     prefix: keyText(prefix),
     exact: range.end === undefined,

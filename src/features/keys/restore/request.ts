@@ -6,7 +6,7 @@ import type { CommonOptions } from '../../../session/options.ts'
 import { neededMoment, type MomentOptions, type Wanted } from '../past/model.ts'
 import { isFile } from '../past/snapshot.ts'
 import { selectionArguments, selectionOf, type Selection } from '../selection.ts'
-import { UndoFile } from './undo-file.ts'
+import { UndoFile, type Header } from './undo-file.ts'
 
 export interface RestoreOptions extends CommonOptions, MomentOptions {
   exact?: true
@@ -20,6 +20,8 @@ export interface RestoreOptions extends CommonOptions, MomentOptions {
 export interface Request extends Selection {
   /** The command in a fixed form, by which a later run recognises an interrupted one. */
   command: string
+  /** The same with `--at` as it was typed, which may mean another time in a later run. */
+  typed: string
   target: Wanted | { kind: 'undo'; file: UndoFile }
 }
 
@@ -30,6 +32,7 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
     return {
       ...selectionOf(file.header.prefix, file.header),
       command: undoCommand(file),
+      typed: undoCommand(file),
       target: { kind: 'undo', file },
     }
   }
@@ -38,16 +41,21 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
     throw usageError('name a prefix, or give --all for all keys of the cluster')
   const [selection, target] = [selectionOf(text, options), neededMoment(options)]
   const from = target.kind === 'from' && isFile(target) ? resolve(target.from) : options.from
-  const values = Object.entries({ at: options.at, revision: options.revision, from })
-  const words = [
-    ...values.flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag} ${quoteIfNeeded(value)}`])),
-    ...(['all', 'overwrite', 'prune'] as const).flatMap((flag) => (options[flag] === true ? [`--${flag}`] : [])),
-  ]
-  return {
-    ...selection,
-    command: `etcd-deploy keys restore${selectionArguments(selection)} ${words.join(' ')}`,
-    target,
+  const commandAt = (at: string | undefined): string => {
+    const values = Object.entries({ at, revision: options.revision, from })
+    const words = [
+      ...values.flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag} ${quoteIfNeeded(value)}`])),
+      ...(['all', 'overwrite', 'prune'] as const).flatMap((flag) => (options[flag] === true ? [`--${flag}`] : [])),
+    ]
+    return `etcd-deploy keys restore${selectionArguments(selection)} ${words.join(' ')}`
   }
+  const command = commandAt(target.kind === 'time' ? new Date(target.timeMs).toISOString() : undefined)
+  return { ...selection, command, typed: commandAt(options.at), target }
+}
+
+/** After an hour, `--at '10m ago'` is about another mistake, and must not write the values of the old plan. */
+export function resumes({ command, typed }: Request, header: Header, nowMs: number): boolean {
+  return header.command === command || (header.typed === typed && nowMs - Date.parse(header.time) < 3_600_000)
 }
 
 export function undoCommand({ path }: UndoFile): string {

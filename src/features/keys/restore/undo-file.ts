@@ -12,8 +12,10 @@ const headerSchema = z.object({
   cluster: z.string(),
   clusterId: z.string(),
   time: z.iso.datetime(),
-  /** The command that has written the file, and that resumes it. */
+  /** The command that resumes it at any time. */
   command: z.string(),
+  /** The command that has written the file. */
+  typed: z.string().optional(),
   /** Describes where the values came from. */
   origin: z.string(),
   /** The selected keys, as on the command line. */
@@ -29,10 +31,12 @@ export interface Progress {
   sent: number
   /** The revision at which each step was written, or 0 if another client was faster. */
   outcomes: Map<number, number>
+  /** The steps whose keys another client has given another value. */
+  conflicts: Set<number>
 }
 
 /** One line of the progress. The steps in `indexes` have the outcome `revision`. */
-export type Entry = { sent: number } | { revision: number; indexes: number[] }
+export type Entry = { sent: number } | { revision: number; indexes: number[] } | { conflicts: number[] }
 
 /**
  * The plan of a restore, which resumes it even after a compaction, and undoes it. Each line is JSON: the header, the steps as
@@ -108,12 +112,13 @@ export class UndoFile {
   }
 
   async progress(): Promise<Progress> {
-    const progress: Progress = { sent: 0, outcomes: new Map() }
+    const progress: Progress = { sent: 0, outcomes: new Map(), conflicts: new Set() }
     for await (const line of this.#lines()) {
       // A line that a crash has cut off is skipped.
       const entry = line.startsWith('{') ? entrySchema.safeParse(parsed(line)).data : undefined
       if (entry === undefined) continue
       if ('sent' in entry) progress.sent = Math.max(progress.sent, entry.sent)
+      else if ('conflicts' in entry) for (const index of entry.conflicts) progress.conflicts.add(index)
       else for (const index of entry.indexes) progress.outcomes.set(index, entry.revision)
     }
     return progress
@@ -147,7 +152,11 @@ export class UndoFile {
 }
 
 const stepSchema = z.tuple([z.string().min(1), z.int().min(0), z.string().nullable(), z.string().nullable()])
-const entrySchema = z.union([z.object({ sent: z.int() }), z.object({ revision: z.int(), indexes: z.array(z.int()) })])
+const entrySchema = z.union([
+  z.object({ sent: z.int() }),
+  z.object({ revision: z.int(), indexes: z.array(z.int()) }),
+  z.object({ conflicts: z.array(z.int()) }),
+])
 /** Two values in base64, each three times as large as the largest request that etcd recommends. */
 const longestLine = 80 * 2 ** 20
 const where = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'

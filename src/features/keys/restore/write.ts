@@ -23,7 +23,7 @@ export interface Writing {
 export interface Written {
   /** Also counts the writes of earlier runs. */
   written: number
-  /** The keys that another client has written since the comparison. They were left as they are. */
+  /** The keys that another client has written since the comparison, also those of earlier runs. They were left as they are. */
   conflicts: Buffer[]
   /** The keys that etcd has rejected for their size. */
   tooLarge: Buffer[]
@@ -36,8 +36,11 @@ const patienceMs = 60_000
 
 /** Writes the steps that have no outcome yet, in guarded transactions, and records each outcome in the file. */
 export async function writeSteps(file: UndoFile, writing: Writing): Promise<Written> {
-  const { sent, outcomes } = await file.progress()
+  const { sent, outcomes, conflicts } = await file.progress()
   const result: Written = { written: [...outcomes.values()].filter(Boolean).length, conflicts: [], tooLarge: [] }
+  if (conflicts.size > 0)
+    for await (const { index, key } of file.steps())
+      if (conflicts.has(index) && outcomes.get(index) === 0) result.conflicts.push(key)
   const batches = batchesOf(file.steps(), outcomes, writing.limits)
   let done = 0
   await file.recording(async (record) => {
@@ -126,15 +129,18 @@ async function withoutConflicts(
   const found = new Map(answer.found.map((each) => [each.key.toString('latin1'), each]))
   const presentOf = ({ key }: NumberedStep) => found.get(key.toString('latin1'))
   const holds = (step: NumberedStep): boolean => (presentOf(step)?.modRevision ?? 0) === step.guard
+  const conflicts: NumberedStep[] = []
   const outcomes = Map.groupBy(
     steps.filter((step) => !holds(step)),
     (step) => {
       const present = presentOf(step)
       const isAsWanted = isSame(present?.value, step.after) && !present?.lease
-      if (!isAsWanted) result.conflicts.push(step.key)
+      if (!isAsWanted) conflicts.push(step)
       return isAsWanted && step.index < unsure ? (present?.modRevision ?? answer.revision) : 0
     },
   )
+  result.conflicts.push(...conflicts.map(({ key }) => key))
+  if (conflicts.length > 0) await record({ conflicts: conflicts.map(({ index }) => index) })
   for (const [revision, own] of outcomes) {
     if (revision > 0) result.written += own.length
     await record({ revision, indexes: own.map(({ index }) => index) })

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { baseFor } from '../../../../src/features/keys/past/archive.ts'
 import { checkRoom, limitsOf } from '../../../../src/features/keys/restore/checks.ts'
+import { requestOf, resumes } from '../../../../src/features/keys/restore/request.ts'
+import type { Header } from '../../../../src/features/keys/restore/undo-file.ts'
 import type { ObservedState } from '../../../../src/observe/state.ts'
 import { toldBy } from '../../cli/local-hosts.ts'
 
@@ -27,6 +29,16 @@ test('a restore may reuse free pages, but must not reach the quota of any member
 
 test.each(['NOSPACE', 'CORRUPT'])('the alarm %s refuses a restore', (alarm) => {
   expect(checkRoom(members({ errors: [`memberID:1 alarm:${alarm} `] }), 1, undefined)).toHaveLength(1)
+})
+
+test('a relative time resumes a restore only for an hour, and the time that it meant does so always', async () => {
+  const first = await requestOf('/a', { at: '10m ago' })
+  const header = { command: first.command, typed: first.typed, time: new Date().toISOString() } as Header
+  const again = { ...first, command: (await requestOf('/a', { at: '9m ago' })).command }
+  const printed = await requestOf('/a', { at: first.command.split(' ').at(-1)?.replaceAll("'", '') ?? '' })
+  const [soon, late] = [Date.now() + 60_000, Date.now() + 2 * 3_600_000]
+  expect([resumes(again, header, soon), resumes(again, header, late)]).toEqual([true, false])
+  expect(resumes(printed, header, late)).toBe(true)
 })
 
 test.each([

@@ -42,9 +42,9 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
   const put = async (key: string, value: string | Buffer, lease = 0n): Promise<number> =>
     (await kv.txn({ writes: [{ type: 'put', key: bytes(key), value: Buffer.from(value), lease }] })).revision
 
-  async function plan(prefix: string, options: RestoreOptions): Promise<Plan> {
+  async function plan(prefix: string, options: RestoreOptions, emit: Session['emit'] = () => {}): Promise<Plan> {
     const state = { snapshotFolder: () => etcd.folder }
-    const session = { cluster: { name: 'test' }, state, signal, emit: () => {} } as unknown as Session
+    const session = { cluster: { name: 'test' }, state, signal, emit } as unknown as Session
     const request = await requestOf(prefix, options)
     const member: Search['member'] = { kv, ...(await kv.head()) }
     const made = await withSpools(etcd.folder, (newSpool) =>
@@ -117,6 +117,20 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     expect([everything.preview.count, everything.leftOut.leased]).toEqual([3, 2])
   })
 
+  test('a prefix that had no key at the moment gets a warning', async () => {
+    const [revision, deletion] = [await put('w/a', 'old'), await deleteKeys(kv, 'w/')]
+    const warns = async (prefix: string, at: number): Promise<boolean> => {
+      const types: string[] = []
+      await plan(prefix, { revision: `${at}` }, ({ type }) => void types.push(type))
+      return types.includes('warning')
+    }
+    expect([await warns('w/', revision), await warns('w/*', revision), await warns('w/', deletion)]).toEqual([
+      false,
+      true,
+      true,
+    ])
+  })
+
   test('writes after the comparison stay, and the undo leaves them alone', async () => {
     const revision = `${await fillKeys(kv, 'c/', 5)}`
     const past = await contentsOf(kv, 'c/')
@@ -128,6 +142,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     await deleteKeys(kv, 'c/gone')
     const { written, conflicts } = await write(restore)
     expect([written, conflicts.map(String)]).toEqual([2, ['c/000000', 'c/000001', 'c/new']])
+    expect(await write(restore), 'a resumed run').toEqual({ written, conflicts, tooLarge: [] })
     expect(await contentsOf(kv, 'c/')).toEqual({ ...past, ...others })
     await undo(restore)
     expect(await contentsOf(kv, 'c/')).toEqual(others)
