@@ -56,6 +56,23 @@ export const recoverOperations: readonly Operation[] = [
     },
   },
   {
+    command: 'recover',
+    variant: 'a large database',
+    clients: 'none',
+    once: true,
+    long: true,
+    leavesOther: true,
+    async begin({ site }) {
+      await makeLarge(site)
+      // The hosts stay, so that they join the first member again.
+      const loseData = 'systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/member'
+      await Promise.all(lost.map((host) => hostOutput(host, loseData)))
+      await untilLeaderless('node1')
+      const writer = writeEverywhere(await clientsOf(site))
+      return { args: ['--yes'], end: () => expectAllData(writer) }
+    },
+  },
+  {
     command: 'snapshot restore',
     variant: 'a large file',
     clients: 'none',
