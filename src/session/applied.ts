@@ -111,7 +111,9 @@ function isSame(one: unknown, other: unknown): boolean {
 
 function withoutAccess(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
-  if ('from' in value && typeof value.from === 'string') return 'a secret'
+  // A range of keys in a role has `from` too.
+  const hasPlace = ['label', 'name', 'path'].some((key) => key in value)
+  if (hasPlace && 'from' in value && typeof value.from === 'string') return 'a secret'
   return 'ssh' in value && 'timeouts' in value ? { ...value, ssh: undefined, timeouts: undefined } : value
 }
 

@@ -8,7 +8,7 @@ import { releaseProblems } from '../../preflight/releases/problems.ts'
 import { describeSame } from '../../session/applied.ts'
 import { noColors } from '../../ui/colors.ts'
 import { checkDefrag, mostlyUnused } from '../space/api.ts'
-import { problemLines, type CurrentStatus } from '../status/api.ts'
+import { problemLines, type ClusterStatus, type CurrentStatus } from '../status/api.ts'
 import type { Due } from './due.ts'
 
 /** Something that needs a person. */
@@ -48,7 +48,7 @@ export function findingsOf(facts: Facts): MaintainFinding[] {
 
 /** All that decides the exit code of `status`. Its other warnings, such as a slow disk, may stay for years, and would be reported every night. */
 function ofStatus({ status, sections }: Facts): MaintainFinding[] {
-  const lines = problemLines(status, noColors, sections)
+  const lines = problemLines(withoutUncheckedPasswords(status), noColors, sections)
   const { notSeen } = status.drift
   const warnings = status.warnings.filter(
     ({ code = '', isError, needsAttention }) =>
@@ -59,6 +59,12 @@ function ofStatus({ status, sections }: Facts): MaintainFinding[] {
     ...(notSeen === null ? [] : [{ message: `drift could not be checked: ${notSeen}`, next: [] }]),
     ...warnings.map(({ code, host, message, next }) => ({ code, host: host ?? undefined, message, next })),
   ]
+}
+
+/** A schedule needs no passwords of etcd's users, and should not have them. It still reports users that could not be read at all. */
+function withoutUncheckedPasswords(status: ClusterStatus): ClusterStatus {
+  const { auth } = status
+  return auth === undefined || auth.enabled === null ? status : { ...status, auth: { ...auth, notChecked: [] } }
 }
 
 const alsoReported = new Set(['disk-full', 'backup-suspect', 'certificates-revoked'])

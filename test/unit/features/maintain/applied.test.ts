@@ -62,6 +62,14 @@ test('another controller with other logins and paths of secrets writes no new re
   expect((await appliedCluster(of('ben'), store)).cluster).toEqual(of('ben'))
 })
 
+test('a range of keys in a role is no source of a secret, so its edit counts', async () => {
+  const of = (to: string): Cluster => clusterOf({ auth: { roles: { app: { read: [{ from: 'env', to }] } } } })
+  const store = await formed(of('f'))
+  expect((await appliedCluster(of('g'), store)).cluster.auth).toEqual(of('f').auth)
+  await recordApplied(store, of('g'))
+  expect((await appliedCluster(of('f'), store)).cluster.auth).toEqual(of('g').auth)
+})
+
 test('a run on some of the members keeps the record', async () => {
   const store = await formed()
   await recordApplied(store, clusterOf({ nodes: { a: nodes.a }, version: '3.7.3' }))

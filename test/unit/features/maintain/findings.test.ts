@@ -1,0 +1,121 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+
+import type { AuthStatus } from '../../../../src/features/auth/status/section.ts'
+import type { BackupJson } from '../../../../src/features/backups/info/backup-model.ts'
+import { jobLayoutOf } from '../../../../src/features/backups/job/layout.ts'
+import { backupsSection } from '../../../../src/features/backups/status/section.ts'
+import { findingsOf } from '../../../../src/features/maintain/findings.ts'
+import { defragTool } from '../../../../src/features/space/steps.ts'
+import type { ClusterStatus } from '../../../../src/features/status/model.ts'
+import type { StatusReading } from '../../../../src/features/status/reading.ts'
+import { loadSections } from '../../../../src/features/status/sections.ts'
+import type { Cluster } from '../../../../src/inventory/model.ts'
+import { clusterOn } from '../../../../src/inventory/paths/cluster-on.ts'
+import type { ReachedHost } from '../../../../src/observe/state.ts'
+import { createPki } from '../../../../src/pki/open.ts'
+import { cluster, etcd, host, reading } from '../../observe/samples.ts'
+import { temporaryFolder } from '../../pki/openssl.ts'
+import { backupAt, diskWith } from '../backups/samples.ts'
+import { statusOf } from '../status/with-sections.ts'
+
+const version = '3.6.16'
+const sections = await loadSections()
+const { now } = reading()
+const daysAgo = (days: number): Date => new Date(now.getTime() - days * 86_400_000)
+
+interface Case {
+  of?: Cluster
+  node1?: Partial<ReachedHost>
+  ofSections?: StatusReading['ofSections']
+  status?: Partial<ClusterStatus>
+  /** The age of a CA that lasts a year. */
+  caDays?: number
+}
+
+/** The findings for three healthy members, each as one line with its fixes. */
+async function reported({ of = cluster({ version }), node1, ofSections, status, caDays = 0 }: Case): Promise<string[]> {
+  const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
+  const { timer, settings } = jobLayoutOf(of)
+  const paths = [defragTool(of, version), ...(of.backup === undefined ? [] : [timer, settings])]
+  const files = new Map(paths.map((path) => [path, file]))
+  const hosts = of.nodes.map(({ name }) => [name, host(of, name, { files, ...(name === 'node1' && node1) })] as const)
+  const read = reading(Object.fromEntries(hosts), { cluster: of, ...(ofSections && { ofSections }) })
+  const store = await createPki(join(temporaryFolder(), 'pki'), of.name, { ...of.tls, caYears: 1 }, daysAgo(caDays))
+  const facts = { cluster: of, local: of, store, sections, observed: read.observed }
+  return findingsOf({ ...facts, status: { ...statusOf(read), ...status } }).map((each) =>
+    [each.code, each.host, each.message, ...each.next].filter((part) => part !== undefined).join(' | '),
+  )
+}
+
+function lines(...patterns: RegExp[]): unknown[] {
+  return patterns.map((pattern): unknown => expect.stringMatching(pattern))
+}
+
+test('a cluster without problems has no findings', async () => {
+  expect(await reported({})).toEqual([])
+})
+
+function backup(days: number, parts: Partial<BackupJson> = {}): BackupJson {
+  const time = daysAgo(days).toISOString()
+  return backupAt(time, { clusterId: statusOf(reading()).clusterId ?? '', tested: time, ...parts })
+}
+
+test.each([
+  ['recent and tested', [backup(0.1)], []],
+  ['old', [backup(1)], [/^the last backup is missing or too old.*backup now$/]],
+  ['untested', [backup(0.1, { tested: null })], [/^the last restore test is missing.*snapshot test --latest$/]],
+  ['suspect', [backup(0.1, { suspect: 'it differs' }), backup(0.2)], [/^backup-suspect \| node1 .*it differs/]],
+])('backups that are %s', async (_, backups, expected) => {
+  const of = cluster({ version, backup: { every: '6h', test: '7d' } })
+  const listed = { host: 'node1', backups, disk: diskWith(1000), failed: { backup: undefined, test: undefined } }
+  expect(await reported({ of, ofSections: new Map([[backupsSection, [listed]]]) })).toEqual(lines(...expected))
+})
+
+test('a release with known bugs is reported once, with the way to a fixed one', async () => {
+  const of = cluster({ version })
+  const node1 = { etcd: etcd(of, 'node1', {}, { version: '3.6.0' }) }
+  const found = (await reported({ node1 })).filter((line) => line.includes('known bugs'))
+  expect(found).toEqual(lines(/^etcd 3\.6\.0 has known bugs.*etcd-deploy upgrade 3\.6\.\d+$/))
+})
+
+test.each([
+  ['near its quota', 1800, 1700, /^node1 \| the database takes more than 80 %/],
+  ['mostly free, and was left so', 500, 100, /^node1 \| most of the database is free space.*space --reclaim$/],
+])('a database that is %s', async (_, sizeMiB, inUseMiB, expected) => {
+  const sizes = { dbSizeBytes: sizeMiB * 2 ** 20, dbSizeInUseBytes: inUseMiB * 2 ** 20 }
+  const node1 = { etcd: etcd(cluster({ version }), 'node1', {}, sizes) }
+  expect(await reported({ node1 })).toEqual(lines(expected))
+})
+
+test('a disk without room for a defragmentation', async () => {
+  const of = cluster({ version })
+  const sizes = { dbSizeBytes: 2 ** 30, dbSizeInUseBytes: 2 ** 30 }
+  const space = new Map([[clusterOn(of, 'node1').paths.data, { freeKiB: 2 ** 20, fileSystem: 'ext4' }]])
+  expect(await reported({ node1: { space, etcd: etcd(of, 'node1', {}, sizes) } })).toEqual(
+    lines(/node1 \| a defragmentation needs .* of free disk space/),
+  )
+})
+
+test.each([
+  [200, []],
+  [260, [/^ca-expiring \| the CA expires on 2027-03-0\d.*rotate-certs --ca$/]],
+])('a CA of one year that is %s days old', async (caDays, expected) => {
+  const found = await reported({ of: cluster({ version, tls: { mode: 'mutual' } }), caDays })
+  expect(found.filter((line) => line.includes('the CA'))).toEqual(lines(...expected))
+})
+
+const unset = { what: 'the password of db', why: 'the environment variable DB_PASSWORD is not set' }
+const withUsers: AuthStatus = { enabled: true, users: 2, differences: [], notChecked: [unset] }
+
+test.each<[string, Partial<AuthStatus>, RegExp[]]>([
+  ['a password that the schedule lacks needs no person', {}, []],
+  ['drift does', { differences: [{ what: 'create the role db', why: 'missing' }] }, [/^up would create the role db/]],
+  [
+    'and so do users that cannot be read',
+    { enabled: null, users: null, notChecked: [{ what: 'users and roles', why: 'permission denied' }] },
+    [/^not checked: users and roles/],
+  ],
+])('with auth, %s', async (_, parts, expected) => {
+  expect(await reported({ status: { auth: { ...withUsers, ...parts } } })).toEqual(lines(...expected))
+})
