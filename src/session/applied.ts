@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 
@@ -11,6 +11,8 @@ import { writeFiles } from './write-files.ts'
 /** The keys of an inventory that describe the cluster. The others belong to the controller that reads it. */
 const keys = ['version', 'nodes', 'tls', 'paths', 'service', 'backup', 'auth', 'deliveries'] as const
 type Described = Pick<Cluster, (typeof keys)[number]>
+
+const fileName = 'applied.json'
 
 /** `applied.json` in `pki/`, so that it reaches other controllers together with the certificates that were issued for it. */
 interface AppliedFile {
@@ -28,6 +30,7 @@ export async function recordApplied(store: PkiStore, whole: Cluster): Promise<vo
   if (before !== undefined && describeSame(before.cluster, cluster)) return
   const { clusterId } = store.formed
   const file: AppliedFile = { v: 1, clusterId, cluster: described(cluster), binaries: cluster.binaries }
+  await removeUnfinished(store)
   await writeFiles([{ path: pathOf(store), content: `${JSON.stringify(file, undefined, 2)}\n`, mode: 0o600 }])
 }
 
@@ -54,6 +57,12 @@ export async function appliedCluster(
 /** Whether two inventories differ at most in how their controllers reach the hosts and find secrets. */
 export function describeSame(one: Described, other: Described): boolean {
   return isSame(described(one), described(other))
+}
+
+/** A run that was killed in `writeFiles` has left its temporary file, and the old record. So the next one comes here. */
+async function removeUnfinished({ folder }: PkiStore): Promise<void> {
+  const names = (await readdir(folder)).filter((name) => name.startsWith(`.${fileName}.new-`))
+  await Promise.all(names.map((name) => rm(join(folder, name), { force: true })))
 }
 
 /** Ignores a record that is damaged, or outdated because an earlier release has changed the members since. */
@@ -118,5 +127,5 @@ function withoutAccess(_: string, value: unknown): unknown {
 }
 
 function pathOf({ folder }: PkiStore): string {
-  return join(folder, 'applied.json')
+  return join(folder, fileName)
 }

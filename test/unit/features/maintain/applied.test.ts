@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -68,6 +68,14 @@ test('a range of keys in a role is no source of a secret, so its edit counts', a
   expect((await appliedCluster(of('g'), store)).cluster.auth).toEqual(of('f').auth)
   await recordApplied(store, of('g'))
   expect((await appliedCluster(of('f'), store)).cluster.auth).toEqual(of('g').auth)
+})
+
+test('the next record removes the temporary file of a killed run', async () => {
+  const store = await formed()
+  const before = readdirSync(store.folder)
+  await writeFile(join(store.folder, '.applied.json.new-0123456789ab'), '{')
+  await recordApplied(store, clusterOf({ version: '3.7.3' }))
+  expect(readdirSync(store.folder)).toEqual(before)
 })
 
 test('a run on some of the members keeps the record', async () => {
