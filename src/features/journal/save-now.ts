@@ -4,6 +4,7 @@ import { runScript } from '../../engine/run-script.ts'
 import { task } from '../../engine/task.ts'
 import type { Session } from '../../session/session.ts'
 import { asResult, connectedHosts, journalUnit } from './read/on-hosts.ts'
+import { turnS } from '../../inventory/turns.ts'
 
 /**
  * Makes the hosts save the changes since their last run. A failure is only a warning: a full cluster must be compacted all the same. Returns
@@ -14,10 +15,11 @@ export async function saveJournal(
   hosts = connectedHosts(session),
 ): Promise<boolean> {
   const { cluster, connections, signal, emit } = session
-  if (cluster.backup?.journalS === undefined) return true
+  const everyS = cluster.backup?.journalS
+  if (everyS === undefined) return true
   const what = 'save the journal'
   const saveOn = async (host: string): Promise<boolean> => {
-    const script = { text: saveNow, args: [journalUnit(cluster)] }
+    const script = { text: saveNow, args: [journalUnit(cluster), String(turnS(cluster, host, everyS))] }
     const options = { what, signal, timeoutMs: 900_000 }
     const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options).catch(asResult(signal))
     if (code !== 0) emit({ type: 'warning', host, ...journalFailed(stdout.trim() || stderr.trim()) })

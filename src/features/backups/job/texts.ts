@@ -6,6 +6,7 @@ import { layoutOf } from '../../../etcd/layout.ts'
 import { sharedStatePath } from '../../../etcd/shared-state-path.ts'
 import { managedHeader } from '../../../etcd/service/unit.ts'
 import { outsideClientUrls, localClientUrl } from '../../../etcd/urls.ts'
+import { turnS } from '../../../inventory/turns.ts'
 import { jobLayoutOf } from './layout.ts'
 import { quotaOf } from '../../../etcd/quota.ts'
 import { etcdctlOf } from '../../../etcd/login/layout.ts'
@@ -197,23 +198,21 @@ export function testTimer(cluster: Cluster, node: Node): string {
 }
 
 /**
- * The hosts take turns, so that they do not all read a member at once. The first run comes soon, because the time begins again with each boot and
- * each change of the settings. For the time until the next boot, see install-timers.sh.
+ * The first run comes soon, because the time begins again with each boot and each change of the settings.
+ * For the time until the next boot, see install-timers.sh.
  */
 export function timerText(
   cluster: Cluster,
   node: Node,
   { what, firstS, everyS, accuracyS = 30 }: { what: string; firstS: number; everyS: number; accuracyS?: number },
 ): string {
-  const { name, nodes } = cluster
-  const place = nodes.findIndex((each) => each.name === node.name)
-  const apartS = Math.min(600, Math.floor(everyS / nodes.length))
+  const { name } = cluster
   return `${managedHeader(cluster)}
 [Unit]
 Description=timer for the ${what} of etcd cluster ${name}
 
 [Timer]
-OnStartupSec=${firstS + place * apartS}s
+OnStartupSec=${firstS + turnS(cluster, node.name, everyS)}s
 OnUnitActiveSec=${everyS}s
 AccuracySec=${accuracyS}s
 

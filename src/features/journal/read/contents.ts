@@ -55,6 +55,8 @@ function startOf(line: Buffer | string): string {
 /** Takes the events out of a line one by one, because a line can be longer than any string. Keys and values are in base64. */
 export function eventsIn(line: Buffer): KeyEvent[] {
   const events: KeyEvent[] = []
+  // A watch that was ended in the middle of a line must not leave half a transaction.
+  if (line.lastIndexOf(opening) > line.lastIndexOf(']')) throw new BrokenSegment('one of its revisions is incomplete')
   for (let at = line.indexOf(opening); at !== -1; at = line.indexOf(opening, at)) {
     const begin = at + opening.length - 1
     at = line.indexOf(closing, begin) + 1

@@ -5,13 +5,19 @@ import { linesOf, markIn, startIn } from './contents.ts'
 import { Journal } from './journal.ts'
 import { BrokenSegment, segmentOf, verified, type Segment } from './segment.ts'
 
-/** The journal of a cluster among local files, which `copyWith` has made. `onBroken` gets the open segments that cannot be used. */
+/** The journal of a cluster among local files, which `copyWith` has made. `onBroken` gets the open and the unpacked segments that cannot be used. */
 export async function journalInFiles(
   files: readonly string[],
   clusterId: string,
   onBroken: (file: string, cause: string) => void,
 ): Promise<Journal> {
   const segments: Segment[] = []
+  // Browsers and some clients of object stores do that while they download.
+  const unpacked = files.find(
+    (file) => file.endsWith('.journal') && file.includes(`${clusterId}-`) && !files.includes(`${file}.gz`),
+  )
+  if (unpacked !== undefined)
+    onBroken(unpacked, 'it was unpacked; fetch the segments again as they are, with the ending .gz')
   for (const file of files.filter((each) => each.endsWith('.journal.gz') && each.includes(`${clusterId}-`))) {
     const sizeBytes = (await stat(file).catch(() => undefined))?.size ?? 0
     const segment = segmentOf(file, sizeBytes) ?? (await openSegment(file, sizeBytes, onBroken))

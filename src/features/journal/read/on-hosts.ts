@@ -4,6 +4,7 @@ import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { Session } from '../../../session/session.ts'
+import { secondsText } from '../../../ui/units.ts'
 import { markIn } from './contents.ts'
 import { Journal } from './journal.ts'
 import { BrokenSegment, segmentOf, verified, type Segment, type SegmentStore } from './segment.ts'
@@ -25,6 +26,14 @@ export interface HostJournal {
 /** The journal of a cluster on all hosts that can be reached. Without `backup.journal`, it is empty. */
 export async function openJournal(session: Context & Pick<Session, 'emit'>, clusterId: string): Promise<Journal> {
   const segments = (await readSegments(session)).filter((segment) => segment.clusterId === clusterId)
+  for (const [host, behindMs = 0] of new Map(segments.map((each) => [each.node, each.behindMs])))
+    if (behindMs > 2000)
+      session.emit({
+        type: 'warning',
+        host,
+        code: 'clocks-differ',
+        message: `its clock is ${secondsText(behindMs)} behind the controller's, so the times in its journal count as that much later`,
+      })
   return new Journal(segments, storeOf(session))
 }
 
@@ -47,10 +56,14 @@ export function readHostJournals(context: Context): Promise<HostJournal[]> {
   const options = { what: 'list the journal', signal, timeoutMs: 30_000 }
   return Promise.all(
     connectedHosts(context).map(async (host) => {
+      const askedMs = Date.now()
       const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options).catch(
         asResult(signal),
       )
-      return { ...parseListing(host, stdout), ...(code !== 0 && { notListed: stderr.trim().split('\n').at(-1) ?? '' }) }
+      return {
+        ...parseListing(host, stdout, askedMs),
+        ...(code !== 0 && { notListed: stderr.trim().split('\n').at(-1) ?? '' }),
+      }
     }),
   )
 }
@@ -71,8 +84,9 @@ export function asResult(signal: AbortSignal): (error: unknown) => { code: numbe
   }
 }
 
-/** Parses the output of list.sh. */
-export function parseListing(host: string, output: string): HostJournal {
+/** Parses the output of list.sh. With a slow clock, a revision seems older than it is, so `--at` could choose one after the mistake. */
+export function parseListing(host: string, output: string, askedMs = 0): HostJournal {
+  const behindMs = Math.max(0, askedMs - Number(/^clock (\d{13})$/m.exec(output)?.[1] ?? askedMs))
   const lines = (kind: string): string[][] =>
     [...output.matchAll(new RegExp(`^${kind} (\\S+) (\\S+)$`, 'gm'))].map((match) => match.slice(1))
   const numbers = (kind: string) => new Map(lines(kind).map(([id = '', number]) => [id, Number(number)]))
@@ -80,7 +94,13 @@ export function parseListing(host: string, output: string): HostJournal {
   return {
     host,
     // The node may have had another name.
-    segments: segments.map((segment) => ({ ...segment, node: host })),
+    segments: segments.map((segment) => ({
+      ...segment,
+      node: host,
+      fromMs: segment.fromMs + behindMs,
+      toMs: segment.toMs + behindMs,
+      behindMs,
+    })),
     backups: numbers('backup'),
     copiedS: numbers('copied'),
     failed: /^failed (.*)$/m.exec(output)?.[1],
@@ -115,8 +135,12 @@ function storeOf({ cluster, connections, signal }: Context): SegmentStore {
     },
     async marks(segments) {
       const ofHosts = [...Map.groupBy(segments, ({ node }) => node).values()]
-      const results = await Promise.all(ofHosts.flatMap((own) => (own[0] ? [send('marks', own[0], own)] : [])))
-      return results.flatMap(({ stdout }) => stdout.split('\n').flatMap((line) => markIn(line) ?? []))
+      const marksOf = async (first: Segment, own: readonly Segment[]) => {
+        const { stdout } = await send('marks', first, own)
+        const marks = stdout.split('\n').flatMap((line) => markIn(line) ?? [])
+        return marks.map(({ timeMs, revision }) => ({ timeMs: timeMs + (first.behindMs ?? 0), revision }))
+      }
+      return (await Promise.all(ofHosts.flatMap((own) => (own[0] ? [marksOf(own[0], own)] : [])))).flat()
     },
   }
 }

@@ -16,6 +16,8 @@ export interface Segment {
   fromMs: number
   toMs: number
   sizeBytes: number
+  /** By so much the clock of its host is slow. The times above are corrected, those in the file are not. */
+  behindMs?: number
 }
 
 /** The hosts, or a directory of copies. */

@@ -1,7 +1,9 @@
+import { resolve } from 'node:path'
+
 import { quoteFileName } from '../../../base/quote.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { refusedError, type DeployError } from '../../../base/errors.ts'
+import { refusedError, usageError, type DeployError } from '../../../base/errors.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
@@ -11,6 +13,7 @@ import { notConfirmed } from '../../../session/confirm.ts'
 import { forgetStopped, reportGone } from '../../../session/forget-ended.ts'
 import type { Plan } from '../../../session/operation/run.ts'
 import { namedInventory } from '../../../session/options.ts'
+import { copiesIn } from '../../backups/api.ts'
 import { checkGone, checkSilent, confirmGone, namedGone } from '../restore/gone.ts'
 import { checkOldMembers, warnOfReplaced } from '../restore/old-cluster.ts'
 import { checkRestore } from '../restore/checks.ts'
@@ -53,13 +56,23 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
   const { cluster, emit } = session
   warnOfCount(session, now.gone)
   const from = options.from ?? earlier?.from
+  const ofCopies = options.clusterId ?? (from === earlier?.from ? earlier?.ofCopies : undefined)
+  if (settled === undefined && ofCopies !== undefined && (from === undefined || copiesIn(resolve(from)) === undefined))
+    throw usageError(
+      '--cluster-id needs a directory of copies in --from',
+      'for a backup on the hosts, give its name in --from; to see the names: etcd-deploy backup list',
+    )
   const withoutJournal = options.journal === false || earlier?.withoutJournal
   const command = `etcd-deploy recover${goneOption(now)}${withoutJournal ? ' --no-journal' : ''}${namedInventory(options)}`
   const skipHashCheck = options.skipHashCheck === true
   const unproven = skipHashCheck ? ' --skip-hash-check' : ''
-  const chosenId = options.clusterId === undefined ? '' : ` --cluster-id ${quoteFileName(options.clusterId)}`
+  const chosenId = ofCopies === undefined ? '' : ` --cluster-id ${quoteFileName(ofCopies)}`
   const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}${chosenId}`
-  const record = await recordOf(whole, found, now, { name: recoverName, finish, args: { from, withoutJournal } })
+  const record = await recordOf(whole, found, now, {
+    name: recoverName,
+    finish,
+    args: { from, ofCopies, withoutJournal },
+  })
   const { replaced } = restorationOf(record)
   const attempts = [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
   // The hosts that an ended attempt has given up may still be on the command line.
@@ -96,7 +109,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
         skipHashCheck,
         attempts,
         journal: withoutJournal !== true,
-        ofCopies: options.clusterId,
+        ofCopies,
       }
       const sources = await findSources(session, search)
       if (!sources.some(({ name, isOfOtherCluster }) => name === from || isOfOtherCluster !== true))

@@ -1,5 +1,5 @@
 import { refusedError, type DeployError } from '../../../base/errors.ts'
-import { markBefore, markText, timeText, type Moment } from '../../../etcd/moment.ts'
+import { markBefore, markText, timeText, type Moment, type TimeMark } from '../../../etcd/moment.ts'
 import type { Session } from '../../../session/session.ts'
 import { bytesText, countText, secondsText } from '../../../ui/units.ts'
 import { markOfBackup, spansText, type BackupJson } from '../../backups/api.ts'
@@ -119,9 +119,11 @@ async function atMoment(session: Session, archive: Archive, choice: PointChoice,
   const notRestorable = (what: string): DeployError => noWay(session, archive, journal, clusterId, what)
   let [revision, timeMs]: [number, number | undefined] = [moment.kind === 'revision' ? moment.revision : 0, undefined]
   if (moment.kind === 'time') {
-    const mark = markBefore([...(await journal.marks(moment)), ...own.map(markOfBackup)], moment.timeMs)
+    const marks = [...(await journal.marks(moment)), ...own.map(markOfBackup)]
+    const mark = markBefore(marks, moment.timeMs)
     if (mark === undefined) throw notRestorable(timeText(moment.timeMs))
     if (mark.revision > 0) session.emit({ type: 'note', message: markText(mark, moment.timeMs) })
+    warnOfClocks(session, marks, mark, moment.timeMs)
     ;({ revision, timeMs } = mark)
   }
   const base = (named === undefined ? own : [named]).find((each) =>
@@ -133,6 +135,21 @@ async function atMoment(session: Session, archive: Archive, choice: PointChoice,
   if (base === undefined) throw notRestorable(`revision ${revision}${named === undefined ? '' : ` from ${named.name}`}`)
   const backup = chooseBackup(session, { ...choice, name: base.name }, archive)
   return { archive, backup, ...(revision > backup.revision && { replay: { journal, revision, timeMs } }) }
+}
+
+/** Revisions never fall, so a lower one at a later time shows a wrong clock. It does not show whose. */
+function warnOfClocks({ emit }: Session, marks: readonly TimeMark[], chosen: TimeMark, askedMs: number): void {
+  // The time of a backup is an estimate.
+  const afterMs = Math.max(askedMs, chosen.timeMs + 5000)
+  const lower = marks.filter(({ timeMs, revision }) => timeMs > afterMs && revision > 0 && revision < chosen.revision)
+  const [lowest] = lower.toSorted((a, b) => a.revision - b.revision)
+  if (lowest === undefined) return
+  emit({
+    type: 'warning',
+    code: 'clocks-differ',
+    message: `revision ${chosen.revision} may be too late: by the clock of another host, the cluster had only revision ${lowest.revision} at ${timeText(lowest.timeMs)}`,
+    next: ['give an earlier time, or an exact --revision, which etcd-deploy keys log shows'],
+  })
 }
 
 function noWay(session: Session, archive: Archive, journal: Journal, clusterId: string, what: string): DeployError {

@@ -30,6 +30,8 @@ export type Restoration = {
   from?: string | undefined
   /** The directory and the moment for which the command has chosen `from`. */
   asked?: string | undefined
+  /** The cluster ID that the user has chosen among the copies in `from`. */
+  ofCopies?: string | undefined
   /** The user has declined the journal. */
   withoutJournal?: true | undefined
   /** `pki/` did not exist before. */

@@ -66,7 +66,8 @@ export async function planRestore(
     `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${words}${local?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
   const asked = wordsFor(local?.from, given, options)
   const named = namedGone(options)
-  const lines = { same: lineFor(asked), replacing: lineFor(asked, true) }
+  const again = options.clusterId === undefined ? asked : `${asked} --cluster-id ${quoteFileName(options.clusterId)}`
+  const lines = { same: lineFor(again), replacing: lineFor(again, true) }
 
   // The hosts come first, because fetching and testing a backup takes long.
   const ofHosts = await checkHosts(whole, found.observed, now, { named, present, ...lines })

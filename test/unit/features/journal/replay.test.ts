@@ -14,10 +14,8 @@ import { cachedReleases } from '../../../lab/releases/prepare.ts'
 import { startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
 import { localHost } from './local-host.ts'
 
-/** The newest release of each series from 3.4 on that this machine has. */
-const releases = [...new Map(cachedReleases().map((each) => [minorSeries(each.version), each])).values()].filter(
-  ({ version }) => !version.startsWith('3.3'),
-)
+/** The newest release of each series that this machine has. */
+const releases = [...new Map(cachedReleases().map((each) => [minorSeries(each.version), each])).values()]
 const signal = new AbortController().signal
 const quick = ['--heartbeat-interval=10', '--election-timeout=50']
 

@@ -86,3 +86,9 @@ test('an old copy of pki/ does not hide the copies of a later cluster', async ()
     'at-12 is a later backup, but of the cluster b',
   )
 })
+
+test('a warning names hosts whose clocks contradict each other at that time', async () => {
+  expect((await chosen(time(3.5))).said).not.toContain('too late')
+  const { said } = await chosen(time(3.5), { backups: [backup(3.75, 170), backup(1, 60)] })
+  expect(said).toMatch(/revision 180 may be too late: .* only revision 170/)
+})

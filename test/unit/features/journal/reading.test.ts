@@ -1,0 +1,39 @@
+import { expect, test, vi } from 'vitest'
+import { journalInFiles, openJournal } from '../../../../src/features/journal/api.ts'
+import { eventsIn } from '../../../../src/features/journal/read/contents.ts'
+import type { Script } from '../../../../src/host/host.ts'
+import type { Session } from '../../../../src/session/session.ts'
+
+const savedS = 1_800_000_000
+
+function connection(name: string, aheadMs: number) {
+  const run = ([script]: Script[]) => {
+    const listing = `clock ${Date.now() + aheadMs}\nsegment 1 a-1-9-${savedS}-${savedS}-${'0'.repeat(16)}-${name}.journal.gz\n`
+    const stdout = script?.args?.[1] === 'marks' ? `#mark ${savedS}000 9\n` : listing
+    return Promise.resolve({ blocks: [{ code: 0, stdout }], stderr: '' })
+  }
+  return [name, { kind: 'connected', host: { run } }] as const
+}
+
+test('the times of a host with a slow clock count as later, and those of a fast one never as earlier', async () => {
+  const emit = vi.fn<Session['emit']>()
+  const connections = new Map([connection('slow', -90_000), connection('fast', 30_000)])
+  const cluster = { service: { name: 'etcd' }, backup: { journalS: 60, directory: '/backups' } }
+  const journal = await openJournal({ cluster, connections, emit } as unknown as Session, 'a')
+  const later = (timeMs: number): number => Math.round((timeMs / 1000 - savedS) / 30) * 30
+  expect((await journal.marks()).map(({ timeMs }) => later(timeMs))).toEqual([90, 0])
+  expect(journal.segments.map(({ toMs }) => later(toMs))).toEqual([90, 0])
+  expect(emit.mock.calls).toMatchObject([[{ host: 'slow', code: 'clocks-differ' }]])
+})
+
+test('a line that ends between two events is not taken for a whole transaction', () => {
+  const begun = '{"Events":[{"kv":{"key":"YQ==","mod_revision":2,"version":1}}'
+  expect(eventsIn(Buffer.from(`${begun}],"Created":false}`))).toHaveLength(1)
+  expect(() => eventsIn(Buffer.from(begun))).toThrow('incomplete')
+})
+
+test('a segment that a download has unpacked is named', async () => {
+  const onBroken = vi.fn<(file: string, cause: string) => void>()
+  await journalInFiles(['/copies/test-a-open-a-node1.journal'], 'a', onBroken)
+  expect(onBroken).toHaveBeenCalledWith('/copies/test-a-open-a-node1.journal', expect.stringContaining('unpacked'))
+})
