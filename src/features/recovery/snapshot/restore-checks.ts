@@ -21,9 +21,7 @@ export function checkNoCluster(
   formed: boolean,
   replacing: string,
 ): Problem[] {
-  const held = reachedHosts(observed).flatMap(([host, on]) =>
-    on.formed !== undefined || on.process !== undefined || hasMemberData(clusterOn(cluster, host), on) ? [host] : [],
-  )
+  const held = hostsWithMember(cluster, observed)
   if (!formed && held.length === 0) return []
   return refusal({
     code: 'cluster-exists',
@@ -39,6 +37,28 @@ export function checkNoCluster(
       'or remove it with etcd-deploy down (its data is renamed, not deleted), then run the same command again',
     ],
   })
+}
+
+/** Off-site copies name the real hosts. So a drill, or a repeated command, would otherwise replace a living cluster with older data. */
+export function checkIsLost(cluster: Cluster, observed: ObservedState, replacing: string): Problem[] {
+  const held = hostsWithMember(cluster, observed)
+  if (held.length === 0) return []
+  return refusal({
+    code: 'cluster-exists',
+    message: 'the cluster is not lost, so it was not restored',
+    tried: 'look for members and their data',
+    answered: `found on ${held.join(', ')}`,
+    next: [
+      'this directory is now a controller of it; to see what it needs: etcd-deploy status',
+      `to replace its data with the backup all the same: ${replacing}`,
+    ],
+  })
+}
+
+function hostsWithMember(cluster: Cluster, observed: ObservedState): string[] {
+  return reachedHosts(observed).flatMap(([host, on]) =>
+    on.formed !== undefined || on.process !== undefined || hasMemberData(clusterOn(cluster, host), on) ? [host] : [],
+  )
 }
 
 /** Members with different data cannot form a cluster. */

@@ -41,7 +41,7 @@ import { choosePoint } from '../replay/point.ts'
 import { localData } from '../replay/replayed.ts'
 import type { Session } from '../../../session/session.ts'
 import { confirmReplacing, reportUndo } from './confirm-replacing.ts'
-import { checkHostsAreFree, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
+import { checkHostsAreFree, checkIsLost, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
 import type { Given, Source } from './source.ts'
 import { replaceName, restoreName } from '../operation-names.ts'
@@ -70,6 +70,8 @@ export async function planRestore(
   const lines = { same: lineFor(again), replacing: lineFor(again, true) }
 
   // The hosts come first, because fetching and testing a backup takes long.
+  if (options.onlyIfLost === true && found.own === undefined)
+    refuse(session, checkIsLost(session.cluster, now.observed, lines.replacing))
   const ofHosts = await checkHosts(whole, found.observed, now, { named, present, ...lines })
   const isRefused = ofHosts.some(({ warning }) => warning !== true)
   const ofFile = isRefused && local !== undefined ? checkSnapshotFits(whole.cluster, local.snapshot) : []

@@ -3,7 +3,11 @@ import playbook from '../../../../../playbooks/up.ts'
 import { allWaves } from '../../../../../src/engine/plan.ts'
 import { hasMemberData } from '../../../../../src/observe/member-data.ts'
 import { isHealthy } from '../../../../../src/observe/members.ts'
-import { checkNoCluster, checkSameSnapshot } from '../../../../../src/features/recovery/snapshot/restore-checks.ts'
+import {
+  checkIsLost,
+  checkNoCluster,
+  checkSameSnapshot,
+} from '../../../../../src/features/recovery/snapshot/restore-checks.ts'
 import {
   checkAuth,
   checkQuota,
@@ -56,6 +60,8 @@ test('a restore is refused if a cluster runs or pki/ records one', () => {
   })
   const one = { hosts: new Map([...blank.hosts, ['node2', host(of, 'node2')] as const]) }
   expect(errorsOf(checkNoCluster(of, one, false, ''))[0]).toMatchObject({ exitCode: 3, answered: 'found on node2' })
+  expect(checkIsLost(of, blank, '')).toEqual([])
+  expect(errorsOf(checkIsLost(of, one, ''))[0]).toMatchObject({ exitCode: 3, answered: 'found on node2' })
 })
 
 test.each([
