@@ -84,7 +84,9 @@ export class Keeper implements Sharing, LockKeeper {
     // `maintain` works with the applied inventory, not with the local one.
     if (this.#command.startsWith('maintain')) return
     const other = otherInventory(local.position(), this.#inventory)
-    if (other !== undefined && !this.#mayUndo) await confirmUndoing(this.session, local, other, this.#inventory)
+    const isMeant = this.#command === 'up' || this.isRescue
+    if (other !== undefined && !this.#mayUndo)
+      await confirmUndoing(this.session, local, other, this.#inventory, isMeant)
     this.#mayUndo = true
     if (part === 'all') this.#records ??= 'with a change'
     // Only `up` often has nothing to do. An operation must not find out after its snapshot and its questions.

@@ -39,20 +39,26 @@ export async function reportOther(
   return `to keep their changes, get them from your repository, or copy them from ${join(folder, applied.main)} to ${cluster.file}`
 }
 
+/**
+ * If the user has not edited the inventory since it was the applied one, it is only old. The `--yes` of `upgrade` or `rotate-certs` then
+ * means that command, and not the undoing. `isMeant`: the command has no other purpose than to apply the inventory, or must not be stopped.
+ */
 export async function confirmUndoing(
   session: Pick<Session, 'emit' | 'cluster' | 'ask'>,
   local: LocalCopy,
   applied: AppliedInventory,
   own: WrittenInventory,
+  isMeant: boolean,
 ): Promise<void> {
   const advice = await reportOther(session, local, applied, own)
+  const needsUp = !isMeant && local.position().agreed?.meaning === meaningOf(own)
   await confirmedOr(
     session.ask,
-    { question: `Replace the inventory of ${applied.by} with yours, as shown?`, flag: '--yes' },
+    { question: `Replace the inventory of ${applied.by} with yours, as shown?`, flag: needsUp ? 'up --yes' : '--yes' },
     refusedError({
       code: 'inventory-outdated',
       message: `${appliedText(applied)}, and this command would undo it`,
-      next: [advice, 'to apply yours all the same, add --yes'],
+      next: [advice, `to apply yours all the same, ${needsUp ? 'first run: etcd-deploy up --yes' : 'add --yes'}`],
     }),
   )
 }

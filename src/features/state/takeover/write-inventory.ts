@@ -17,6 +17,9 @@ import { writeFiles } from '../../../session/write-files.ts'
 import { meaningText, type WrittenInventory } from '../inventory.ts'
 import { resolved } from './resolved.ts'
 
+/** The state does not know who could read a file, and an imported one may have secrets. */
+const privateMode = 0o600
+
 /** How the inventory of the new controller differs from the stored one. */
 export interface Wishes {
   user?: string | undefined
@@ -42,7 +45,7 @@ export async function writeInventory(
   const existing = [values, file].find((each) => existsSync(each))
   for (const [name, text] of Object.entries(sources)) {
     const [path, content] = [resolve(name), Buffer.from(text, 'base64')]
-    if (!existsSync(path) && path !== file) await writeFiles([{ path, content, mode: 0o644 }])
+    if (!existsSync(path) && path !== file) await writeFiles([{ path, content, mode: privateMode }])
     else if (existsSync(path) && !readFileSync(path).equals(content))
       emit({ type: 'warning', message: `${name} differs from the file in the state, and was not overwritten` })
   }
@@ -50,11 +53,11 @@ export async function writeInventory(
   const original = Buffer.from(sources[main] ?? '', 'base64')
   const tried = await tryEdits(file, original, edits, edited)
   if ('why' in tried) {
-    await writeFiles([{ path: values, content: `${JSON.stringify(edited, undefined, 2)}\n`, mode: 0o644 }])
+    await writeFiles([{ path: values, content: `${JSON.stringify(edited, undefined, 2)}\n`, mode: privateMode }])
     const next = [`until you have mended that, use its values: -i ${relative('', values)}`]
     emit({ type: 'warning', message: `${main} cannot be used here as it is: ${tried.why}`, next })
   }
-  await writeFiles([{ path: file, content: 'why' in tried ? original : tried.content, mode: 0o644 }])
+  await writeFiles([{ path: file, content: 'why' in tried ? original : tried.content, mode: privateMode }])
   const changes = edits.map(({ path, to }) => `${pathText(path)}: ${shown(to)}`).join(', ')
   emit({ type: 'note', message: `wrote ${Object.keys(sources).join(', ')}${changes && `, with ${changes}`}` })
   return { file: 'why' in tried ? values : file, isNew: true }
