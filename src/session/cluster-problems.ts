@@ -98,6 +98,8 @@ function narrowable({ may, on, operation, restores }: ProviderOptions): 'up' | '
 /** `down` keeps the data, but a new cluster does not use it. */
 function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions, observed: ObservedState): Problem[] {
   if (restores !== undefined || recorded !== undefined) return []
+  // Without `pki/`, a running cluster does not count as formed. Advice to replace its data would be wrong.
+  if (reachedHosts(observed).some(([, { process }]) => process !== undefined)) return []
   return setAsideAt(cluster, observed).map(({ hosts, folders }) =>
     warningOn(hosts.join(', '), {
       message: `the data of an earlier cluster is in ${folders.join(' and ')}; the new cluster starts without it`,

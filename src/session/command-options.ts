@@ -46,7 +46,7 @@ export const noSnapshot = 'save no snapshot before the first change'
 export const skipHashCheck = "accept a copy of a member's database (member/snap/db), which has no checksum"
 export const useBackup = 'instead of downloading that snapshot, use a backup of the present data on a host'
 export const verbose = 'show every step with its reason, and every command on every host'
-const yes = 'answer yes to all questions, except about host keys and lost quorum'
+const yes = 'answer yes to all questions, except about host keys, lost quorum, dead hosts and changed access'
 
 function withInventory(command: Command) {
   return command.option(

@@ -73,7 +73,15 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
           : ''
     return markedLine('✖', from, `does not reach the peer port of ${to}${other}`, colors)
   })
-  return [...alarmLines(null, ofNoMember), ...lines, ...links]
+  return [...alarmLines(null, ofNoMember), ...lines, ...links, ...lostQuorumLines(status, colors)]
+}
+
+/** The advice for each host assumes that it comes back. */
+function lostQuorumLines({ quorum, members }: ClusterStatus, colors: Colors): string[] {
+  const has = (wanted: MemberStatus['health']): boolean => members.some(({ health }) => health === wanted)
+  if (quorum.survives >= 0 || !has('unreachable') || !has('unhealthy')) return []
+  const message = 'if the unreachable hosts do not come back, follow "Quorum is lost" in docs/emergencies.md'
+  return [markedLine('!', null, message, colors)]
 }
 
 function integrityLines({ integrity }: ClusterStatus, colors: Colors): string[] {
