@@ -60,8 +60,14 @@ export function abortCa({ handedOut }: { handedOut: boolean }) {
   })
 }
 
-/** The certificates of a signer may lack localhost. Then `etcdctl` and the backups on a host must use another name of their member. */
+/** The certificates of a signer may lack localhost. So `etcdctl` and the backups on a host find their member in another way than with our CA. */
 export function withLocalNames(playbook: Playbook): Playbook {
-  const stages = playbook.stages.map((stage) => ({ ...stage, steps: [...stage.steps, etcdctl, backupTimers] }))
+  const stages = playbook.stages.map((stage, index, all): typeof stage => ({
+    ...stage,
+    steps: [...stage.steps, etcdctl, backupTimers],
+    // A run that was interrupted after its last restart must still install the script.
+    reached: (desired, observed) =>
+      stage.reached(desired, observed) && (index < all.length - 1 || etcdctl.next(desired, observed).length === 0),
+  }))
   return { ...playbook, stages }
 }

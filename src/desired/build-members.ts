@@ -81,7 +81,9 @@ function desiredMember(
       ...started,
     })
   const dialed = dialedName(node, store?.leaf(memberLeafName(cluster, node.name), 'server')?.certificate)
-  const local = dialed === undefined || cluster.tls.mode === 'off' ? node : { ...node, dialed }
+  // With a signer, the scripts on a host read this name when they run, as a renewal may change it.
+  const isFixed = dialed !== undefined && cluster.tls.mode !== 'off' && cluster.pki.signer === undefined
+  const local = isFixed ? { ...node, dialed } : node
   const readable = { mode: 0o640, owner: 'root', group: cluster.service.group }
   const now = env(formation.kind === 'formed' ? 'existing' : 'new')
   const featureFiles = desiredFeatureFiles(cluster, local, secrets)

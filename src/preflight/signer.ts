@@ -43,8 +43,13 @@ export function signerDifferences(store: PkiStore | undefined): ErrorFacts[] {
   })
 }
 
+/** For the other commands with which a cluster gets its signer. */
+export function sharedCaProblems(cluster: Cluster): Problem[] {
+  return sharedCaWarnings(cluster).map((facts) => ({ error: new DeployError(facts), warning: true }))
+}
+
 /** Only the user knows whether a CA signs for others, and `for` records the answer. But a root admits the CAs below it too. */
-export function sharedCaWarnings({ pki: { signer } }: Cluster): ErrorFacts[] {
+function sharedCaWarnings({ pki: { signer } }: Cluster): ErrorFacts[] {
   if (signer?.for.includes('client') !== true) return []
   return orUnreadable(() => {
     const { subject, issuer } = issuingCaOf(signer).certificate

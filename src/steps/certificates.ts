@@ -19,11 +19,13 @@ import { shellFile } from '../base/shell-file.ts'
 export const certificates: EtcdStep = {
   name: 'certificates',
   next: (desired, observed) => {
+    // After an expiry, a member that still serves trusts the new CA only from its restart on, so it would fail the test.
+    const isProvable = desired.restartTogether !== true || desired.ca !== 'issue from the new'
     const due = reachedHosts(observed).flatMap(([host, on]): Due[] => {
       if (desired.on?.has(host) === false || isUntouched(desired.cluster, on)) return []
       const groups: CertificateGroup[] = desired.members.get(host)?.certificates ?? []
       const wrong = groups.filter(({ files }) => differing(on, files).length > 0)
-      return wrong.length === 0 ? [] : [{ host, on, wrong, serves: servesWithCertificates(desired, on) }]
+      return wrong.length === 0 ? [] : [{ host, on, wrong, serves: isProvable && servesWithCertificates(desired, on) }]
     })
     const unproven = due.filter(
       ({ serves, wrong }) => serves && wrong.some((group) => isUnproven(group, desired, observed)),

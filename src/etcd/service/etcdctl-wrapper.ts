@@ -2,7 +2,7 @@ import type { Cluster, Node } from '../../inventory/model.ts'
 import { layoutOf } from '../layout.ts'
 import { proxyVariables } from '../settings/proxies.ts'
 import { managedHeader } from './unit.ts'
-import { outsideClientUrls, localClientUrl } from '../urls.ts'
+import { outsideClientUrls, localClientUrl, placeText } from '../urls.ts'
 import { minorSeries } from '../releases/versions.ts'
 import { loginLayoutOf, needsPassword } from '../login/layout.ts'
 
@@ -26,7 +26,7 @@ for word do
   --cacert | --cacert=* | --insecure-skip-tls-verify | --insecure-skip-tls-verify=*) own_trust=yes ;;
   --cert | --cert=* | --key | --key=*) own_certificate=yes ;;
   # These work on one member: this host's.
-  snapshot | defrag) endpoints=${localClientUrl(cluster, node)} ;;
+  snapshot | defrag) ${ownEndpoint(cluster, node)} ;;
   --) break ;;
   esac
 done
@@ -35,6 +35,19 @@ unset ${proxyVariables.join(' ')}
 [ "$own_endpoints" ] || export ETCDCTL_ENDPOINTS="$endpoints"
 ${certificates}${minorSeries(cluster.version) === '3.3' ? 'export ETCDCTL_API=${ETCDCTL_API:-3}\n' : ''}${loginLine(cluster)}exec ${at.etcdctl} "$@"
 `
+}
+
+/**
+ * With a signer, any renewal may add or drop the local address, without this script being written again. So it reads the address from the CA
+ * bundle, which is installed together with the certificate (see `dialLine`). A user who may not read that file gets the member's address.
+ */
+function ownEndpoint(cluster: Cluster, node: Node): string {
+  const usual = `endpoints=${localClientUrl(cluster, node)}`
+  if (cluster.pki.signer === undefined || cluster.tls.mode === 'off') return usual
+  const { adminCa } = layoutOf(cluster)
+  return `${usual}
+    { read -r dials <${adminCa}; } 2>/dev/null || dials='' endpoints=https://${placeText(node.client)}
+    case $dials in '# etcdctl dials '*) endpoints=https://\${dials##* }:${node.client.port} ;; esac`
 }
 
 /** etcdutl works on files and needs no settings. Unlike a link, a script can name the cluster that owns it. */

@@ -13,7 +13,9 @@ import { createAdoptedPki } from '../../../src/pki/open.ts'
 import { sampleCa } from '../pki/samples.ts'
 import { inLastThird } from '../../../src/features/certificates/rotate/expiring.ts'
 import { requestExpiring } from '../../../src/features/certificates/signer/due-requests.ts'
+import { signPeerNames } from '../../../src/features/certificates/signer/peer-names.ts'
 import { readCertificate } from '../../../src/pki/certificate.ts'
+import { reservedPeerName } from '../../../src/pki/peer-name.ts'
 import { loadRequest } from '../../../src/pki/signer/pending.ts'
 
 const ca = companyCa()
@@ -120,4 +122,16 @@ test('maintain renews our own certificates without waiting for a person, and req
   await expect(requestExpiring(of, await open(), observed, inLastThird)).rejects.toMatchObject(paused)
   await answer('730')
   expect(await dueIn(of, { renewal: inLastThird })).toContain('node1 server')
+})
+
+test('peer certificates with the reserved name are signed before any command needs them', async () => {
+  const of = withSigner(signerOf({ ca: ca.chain, signWith: ca.signWith() }))
+  await pkiOf(of).write(undefined, observed, formed)
+  const store = (await pkiOf(of).open()) ?? expect.unreachable()
+  await signPeerNames(of, store, observed)
+  expect(await dueIn(of, { isRecovery: true })).toEqual([])
+  await store.setPeerName('issued')
+  const down = withSigner(signerOf({ ca: ca.chain, signWith: ['false'] }), of.pki.dir)
+  const after = await pkiOf(down).write(await pkiOf(down).open(), observed, formed)
+  expect(after.leaf('node1', 'peer')?.certificate.name.cn).toBe(reservedPeerName(of.name))
 })

@@ -58,6 +58,12 @@ test('one follower is also first during an alarm, when no member counts as healt
   expect(waves(observed, wants)).toEqual([['node2'], ['node1', 'node3']])
 })
 
+test('after an expiry, all members get the certificates of the new CA at once, which they cannot test before their restart', () => {
+  const wants = { ...desired(running, (name) => group(name, 7)), ca: 'issue from the new' as const }
+  expect(waves(running, wants)).toEqual([['node2'], ['node1', 'node3']])
+  expect(waves(running, { ...wants, restartTogether: true })).toEqual([names])
+})
+
 test('with --on, the first member is one of the selected hosts, because the engine drops all other changes', () => {
   const wants = desired(running, (name) => group(name, 7))
   expect(waves(running, { ...wants, on: new Set(['node3']) })).toEqual([['node3']])

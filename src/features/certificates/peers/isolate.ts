@@ -1,8 +1,10 @@
 import { DeployError, refusedError } from '../../../base/errors.ts'
 import { needsPeerName } from '../../../desired/peer-port.ts'
+import { isSignedElsewhere } from '../../../desired/signed-certificates.ts'
 import { refusal, warningOn, type Problem } from '../../../engine/problem.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
 import { reservedPeerName } from '../../../pki/peer-name.ts'
 import type { PkiStore } from '../../../pki/store.ts'
@@ -12,6 +14,7 @@ import type { ClusterChange } from '../../../session/cluster-change.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import type { Session } from '../../../session/session.ts'
+import { signPeerNames } from '../signer/peer-names.ts'
 
 /** Whether `preparePeerIsolation` will make a restart of all members necessary. */
 export function isPeerIsolationDue(cluster: Cluster, store: PkiStore | undefined): boolean {
@@ -53,6 +56,7 @@ export async function preparePeerIsolation(
   if (!needsPeerName(cluster, store)) return
   if (cluster.tls.mode !== 'off') {
     await store.proveKey()
+    if (isSignedElsewhere(store, { kind: 'peer' })) await signPeerNames(cluster, store, await observeHosts(session))
     await store.setPeerName('issued')
     const { namePeers } = await import('../../../../playbooks/isolate-peers.ts')
     const { observed } = await runStages(session, namePeers.stages, options, { ...change, may: 'change' })

@@ -30,7 +30,13 @@ import { rotationName } from './operation-name.ts'
 import { afterRun, checkAfterRun } from '../../../session/after-run.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { differsFromSigner } from '../../../pki/signer/differs.ts'
-import { checkMoveToSigner, isBeyondRenewal, refuseImportBesideSigner, signAhead } from '../signer/rotation.ts'
+import {
+  checkMoveToSigner,
+  endOfLeftSigner,
+  refuseImportBesideSigner,
+  signAhead,
+  warnOfLeftSigner,
+} from '../signer/rotation.ts'
 
 /** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -67,7 +73,8 @@ async function decide(
   const aborting = options.abort === true || own?.args['direction'] === 'back'
   const from = beganAt(store, own)
   const nowMs = hostsClockMs(observed, Date.now(), cluster.tls.leafDays)
-  const expired = store.expiringCa(from).notAfter.getTime() <= nowMs || isBeyondRenewal(store, from, nowMs)
+  const expiry = expiryOf(store, from, nowMs)
+  const expired = expiry !== undefined
   const rotation = { from, to: nextCa(session, observed, options), ...(expired && { restartTogether: true as const }) }
   const handedOut = store.issued.some(
     ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
@@ -85,7 +92,7 @@ async function decide(
       if (!aborting) refuseUnfit(session, store, observed, options)
       await session.state.provePassphrase(store)
       if (own === undefined && !expired && areAllHealthy(cluster, observed)) await checkAfterRun(session, options)
-      if (aborting) return checkWayBack(store, from, options, expired)
+      if (aborting) return checkWayBack(store, from, options, expiry)
       // After its last stage has begun, a rotation needs no certificate.
       if (caTargetOf(store, from) === 'trust the new') return []
       refuse(session, checkMoveToSigner(cluster, store))
@@ -94,7 +101,7 @@ async function decide(
     },
     needs: { pki: true, clientFiles: true },
     ask: async () => {
-      if (expired && own === undefined) await agreeToRestart(session)
+      if (expired && own === undefined) await agreeToRestart(session, expiry)
       if (!expired && restarts) await confirmRestarts(session, options, 'to trust other CAs', observed)
     },
     snapshot: { of: session },
@@ -137,6 +144,7 @@ async function decide(
       const abort = `etcd-deploy rotate-certs --ca --abort${namedInventory(options)}`
       const back = aborting || expired ? [] : [`to go back to the old CA instead: ${abort}`]
       await exportForClients(session, after, pausedAt, { intent, next: finish(aborting, options), back, observed: now })
+      warnOfLeftSigner(session, after, finish(aborting, options))
       deliveries.refuseIfHeld(rotationName, finish(aborting, options))
     },
   }
@@ -182,8 +190,16 @@ function beganAt(store: PkiStore, own: OperationRecord | undefined): number {
   return store.trusted[0] ?? store.generation
 }
 
-/** Finds the reason why a rotation cannot go back. If the old CA has `expired`, members would reject its certificates. */
-function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, expired: boolean): Problem[] {
+/** What has expired and cannot be renewed: the old CA, or certificates of a signer that the inventory no longer names. */
+type Expiry = 'CA' | 'certificates'
+
+function expiryOf(store: PkiStore, from: number, nowMs: number): Expiry | undefined {
+  if (store.expiringCa(from).notAfter.getTime() <= nowMs) return 'CA'
+  return (endOfLeftSigner(store, from)?.getTime() ?? Infinity) <= nowMs ? 'certificates' : undefined
+}
+
+/** Finds the reason why a rotation cannot go back. After an `expiry`, members would reject the old certificates. */
+function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, expiry?: Expiry): Problem[] {
   if (abort === true && caTargetOf(store, from) === 'trust the new')
     return refusal({
       message: 'members have begun to trust only the new CA, so the rotation cannot be cancelled',
@@ -192,7 +208,15 @@ function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, e
         'to replace the new CA afterwards: etcd-deploy rotate-certs --ca',
       ],
     })
-  if (!expired) return []
+  if (expiry === undefined) return []
+  if (expiry === 'certificates')
+    return refusal({
+      message: 'certificates of the old signer have expired, and the inventory no longer names it',
+      next: [
+        'set tls.signer to the old signer again, then run the same command',
+        'or finish the rotation: etcd-deploy rotate-certs --ca --continue',
+      ],
+    })
   return refusal({
     message: 'the old CA has expired, so the rotation cannot be cancelled',
     answered: `valid until ${store.expiringCa(from).notAfter.toISOString()}`,
@@ -201,11 +225,14 @@ function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, e
 }
 
 /** Asks before a restart, because members may still serve clients over connections from before the CA expired. */
-async function agreeToRestart(session: Session): Promise<void> {
+async function agreeToRestart(session: Session, expiry: Expiry): Promise<void> {
   const { cluster, ask } = session
   const observed = await observeHosts(session)
   if (voters(cluster, observed).every(({ health }) => health === 'down')) return
-  const question = 'the CA has expired, so members accept no new connections: restart all members at once?'
+  const question =
+    expiry === 'CA'
+      ? 'the CA has expired, so members accept no new connections: restart all members at once?'
+      : 'certificates of the old signer have expired, and the inventory no longer names it: restart all members at once?'
   if (await ask.confirm(question, '--allow-downtime')) return
   throw refusedError({ message: 'nothing was changed' })
 }

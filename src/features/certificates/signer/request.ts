@@ -10,6 +10,7 @@ import { loadRequest, type PendingRequest } from '../../../pki/signer/pending.ts
 import type { PkiStore } from '../../../pki/store.ts'
 import { refuseUnwritable } from '../../../pki/writable.ts'
 import { checkPkiMatch } from '../../../preflight/pki-match.ts'
+import { sharedCaProblems } from '../../../preflight/signer.ts'
 import { withLocalSession } from '../../../session/local-session.ts'
 import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import { refuseMismatch } from '../../../session/preflight-run.ts'
@@ -33,6 +34,8 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
     refuseUnlessByHand(cluster)
     const directory = resolve(options.out ?? 'requests')
     refuseUnwritable(directory, 'the requests')
+    // The choice is easy to change only until the CA has signed.
+    refuse(session, sharedCaProblems(cluster))
     const observed = await observeHosts(session)
     const store = await storeFor(session, observed)
     // Without TLS, only a paused `tls enable` has made requests.

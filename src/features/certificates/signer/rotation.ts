@@ -1,4 +1,4 @@
-import { DeployError, usageError } from '../../../base/errors.ts'
+import { usageError } from '../../../base/errors.ts'
 import { refuseForbidden } from '../../../desired/ca-limits.ts'
 import { peerPortOf } from '../../../desired/peer-port.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
@@ -8,7 +8,7 @@ import type { ObservedState } from '../../../observe/state.ts'
 import { hasPeerCa } from '../../../pki/authorities.ts'
 import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { sharedCaWarnings } from '../../../preflight/signer.ts'
+import { sharedCaProblems } from '../../../preflight/signer.ts'
 import type { Session } from '../../../session/session.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { sharedLeafName } from '../../../desired/certificate-names.ts'
@@ -35,7 +35,7 @@ export function checkMoveToSigner(cluster: Cluster, store: PkiStore): Problem[] 
         'a separate CA keeps clients away from the peer port now; with one signer for both, they could get around their roles',
       next: "set tls.signer.for: ['server'], or set peer-cert-allowed-cn for all members, and run etcd-deploy up first",
     })
-  return sharedCaWarnings(cluster).map((facts) => ({ error: new DeployError(facts), warning: true }))
+  return sharedCaProblems(cluster)
 }
 
 /** Gets the certificates of the next CA before any member restarts, so that a signer that fails or takes weeks leaves nothing half done. */
@@ -47,12 +47,24 @@ export async function signAhead({ cluster, emit }: Session, store: PkiStore, obs
   await task(emit, { id: `t-${what}`, what }, () => store.signing.prepare(wanted, ca))
 }
 
-/** Whether certificates of members have expired, and the inventory no longer names their signer. That is as good as an expired CA. */
-export function isBeyondRenewal(store: PkiStore, generation: number, nowMs: number): boolean {
+/** When the first certificate of a member expires, if the inventory no longer names its signer. That is as good as the expiry of the CA. */
+export function endOfLeftSigner(store: PkiStore, generation: number): Date | undefined {
   const ca = store.signerCa(generation)
-  if (ca === undefined || isSignerOf(store.signing.signer, ca.certificate)) return false
+  if (ca === undefined || isSignerOf(store.signing.signer, ca.certificate)) return undefined
   const members = store.formed?.members?.map(({ name }) => name) ?? []
-  return [...members, sharedLeafName, adminName].some((name) =>
-    ca.kinds?.some((kind) => (store.leaf(name, kind, generation)?.certificate.notAfter.getTime() ?? Infinity) <= nowMs),
-  )
+  return [...members, sharedLeafName, adminName]
+    .flatMap((name) => (ca.kinds ?? []).flatMap((kind) => store.leaf(name, kind, generation)?.certificate ?? []))
+    .map(({ notAfter }) => notAfter)
+    .toSorted((one, other) => one.getTime() - other.getTime())[0]
+}
+
+/** A pause may take longer than the certificates of a signer last. */
+export function warnOfLeftSigner({ emit }: Session, store: PkiStore, next: string): void {
+  const end = endOfLeftSigner(store, store.generation)
+  if (end === undefined) return
+  emit({
+    type: 'warning',
+    message: 'the present certificates cannot be renewed, as the inventory no longer names their signer',
+    next: [`continue before the first one expires, at ${end.toISOString()}: ${next}`],
+  })
 }

@@ -5,6 +5,7 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
 import { memberList } from '../../../observe/members.ts'
+import { sharedCaProblems } from '../../../preflight/signer.ts'
 import { exportForClients } from '../export-at-pause.ts'
 import { proveCertificates } from '../verify.ts'
 import { confirmRestarts } from '../../../session/confirm.ts'
@@ -65,7 +66,7 @@ async function decide(
       if (own === undefined) await session.state.provePassphrase(await session.state.openPkiToSign())
       await refuseEarly({ ...session, cluster }, observed, { recorded: own, operation: operationName, ...enablingTls })
       if (own === undefined) await checkAfterRun({ ...session, cluster }, options)
-      return []
+      return own === undefined ? sharedCaProblems(cluster) : []
     },
     needs: { leadsTo: cluster, clientFiles: own === undefined || !passes, secrets: own === undefined },
     ask: async () => {

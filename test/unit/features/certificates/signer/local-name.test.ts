@@ -1,0 +1,43 @@
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { rotateCa, withLocalNames } from '../../../../../playbooks/rotate-ca.ts'
+import { dialLine } from '../../../../../src/desired/local-dial.ts'
+import { layoutOf } from '../../../../../src/etcd/layout.ts'
+import { etcdctlWrapper } from '../../../../../src/etcd/service/etcdctl-wrapper.ts'
+import { sansOf } from '../../../../../src/pki/sans.ts'
+import { desiredState } from '../../../desired/samples.ts'
+import { cluster, host } from '../../../observe/samples.ts'
+import { temporaryFolder } from '../../../pki/openssl.ts'
+
+test('with a signer, one script etcdctl dials a name that the present certificate has', () => {
+  const folder = temporaryFolder()
+  const plain = cluster({ tls: { mode: 'mutual', signer: { ca: 'ca.pem' } } })
+  const of = { ...plain, paths: { ...plain.paths, bin: folder, config: join(folder, 'etcd') } }
+  const [node = expect.unreachable()] = of.nodes
+  const at = layoutOf(of)
+  mkdirSync(at.adminDir)
+  writeFileSync(at.etcdctl, '#!/bin/sh\nprintf %s "$ETCDCTL_ENDPOINTS"\n', { mode: 0o755 })
+  const dialed = (...more: string[]): string =>
+    execFileSync('sh', ['-c', etcdctlWrapper(of, node), '-', 'defrag', ...more], { encoding: 'utf8' })
+  const install = (...names: string[]): void =>
+    writeFileSync(at.adminCa, `${dialLine(node, sansOf(names))}-----BEGIN\n`)
+  const { address } = node.client
+  expect(dialed('--cacert=own.pem')).toBe(`https://${address}:2379`)
+  install('127.0.0.1', address)
+  expect(dialed()).toBe('https://127.0.0.1:2379')
+  install(address)
+  expect(dialed()).toBe(`https://${address}:2379`)
+})
+
+test('a rotation with a signer is not finished while a host lacks that script', () => {
+  const of = cluster({ tls: { mode: 'mutual', signer: { ca: 'ca.pem' } } })
+  const observed = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name, { files: new Map() })])) }
+  const desired = desiredState(of, observed, { kind: 'formed', token: 't', clusterId: 'cc' })
+  const { stages } = withLocalNames({
+    ...rotateCa,
+    stages: rotateCa.stages.map((each) => ({ ...each, reached: () => true })),
+  })
+  expect(stages.map((stage) => stage.reached(desired, observed))).toEqual([true, true, false])
+})
