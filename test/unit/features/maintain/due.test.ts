@@ -1,0 +1,28 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+
+import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { dueForRenewal } from '../../../../src/features/certificates/rotate/expiring.ts'
+import { makeLeaf } from '../../../../src/pki/leaf.ts'
+import { createPki } from '../../../../src/pki/open.ts'
+import { cluster, host, reading } from '../../observe/samples.ts'
+import { temporaryFolder } from '../../pki/openssl.ts'
+import { leafRequest, sampleCa } from '../../pki/samples.ts'
+
+test.each([
+  [200, []],
+  [265, ['node2 (peer)']],
+])('a host that has missed a renewal, with a certificate that is %s days old', async (days, expected) => {
+  const of = cluster({ tls: { mode: 'mutual' } })
+  const nowMs = Date.now()
+  const store = await createPki(join(temporaryFolder(), 'pki'), of.name, of.tls, new Date(nowMs))
+  const request = leafRequest({ notBefore: new Date(nowMs - days * 86_400_000), days: 365 })
+  const text = (await makeLeaf(await sampleCa(), request)).certificate.pem
+  const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0, text } as const
+  const clock = { hostMs: nowMs, earliestMs: nowMs, latestMs: nowMs }
+  const hosts = of.nodes.map(({ name }) => {
+    const files = new Map(name === 'node2' ? [[layoutOf(of).peerCert, file]] : [])
+    return [name, host(of, name, { clock, files })] as const
+  })
+  expect(dueForRenewal(of, store, reading(Object.fromEntries(hosts), { cluster: of }).observed)).toEqual(expected)
+})
