@@ -7,6 +7,7 @@ import type { KeyJson } from '../../../src/features/keys/get.ts'
 import type { KeysLogJson } from '../../../src/features/keys/log/text.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectSaved, listedBackups, runUnit } from '../support/backups.ts'
+import { holdLock } from '../support/hold-lock.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, problemsOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -75,6 +76,36 @@ test('the log shows a deletion, and a killed restore resumes after a compaction,
   const undone = await site.run(['keys restore', '--undo', undoFile ?? '', '--yes'])
   expect(restoredBy(undone)).toMatchObject({ written: 5999, leftOut: { rewritten: 1 } })
   expect(await contentsOf(kv, '/app/')).toEqual({ '/app/000007': 'mine', '/app/config': 'newer' })
+})
+
+test('a restore that must wait for another run keeps the old values, although that run compacts', async () => {
+  const restore = ['keys restore', '/wait/', '--revision', String(await put('/wait/a', 'old')), '--yes']
+  await deleteKeys(kv, '/wait/')
+  let release: (() => void) | undefined
+  onTestFinished(() => release?.())
+  await holdLock('node1', 'a colleague', (close) => (release = close))
+  expect(problemsOf(await site.run(restore))).toMatchObject([
+    { code: 'cluster-locked', next: [expect.any(String), expect.stringContaining('the old values are saved')] },
+  ])
+  await compact()
+  release?.()
+  expect(restoredBy(await site.run(restore))).toMatchObject({ written: 1 })
+  expect(await contentsOf(kv, '/wait/')).toEqual({ '/wait/a': 'old' })
+})
+
+test('after Ctrl-C, --abort gives the restore up, and its file undoes what was written', async () => {
+  const revision = await fillKeys(kv, '/stop/', 6000)
+  await deleteKeys(kv, '/stop/')
+  const stopped = await site.run(['keys restore', '/stop/', '--revision', String(revision), '--yes'], {
+    killAfter: '"type":"progress".*of 6,000 keys',
+    signal: 'SIGINT',
+  })
+  expect(stopped.code, stopped.stdout + stopped.stderr).toBe(130)
+  expect(await contentsOf(kv, '/stop/')).not.toEqual({})
+  const [, file = ''] = /is given up.*--undo ([^" ]+)/.exec((await site.run(['keys restore', '--abort'])).stdout) ?? []
+  const undone = await site.run(['keys restore', '--undo', file, '--yes'])
+  expect(undone.code, undone.stdout).toBe(0)
+  expect(await contentsOf(kv, '/stop/')).toEqual({})
 })
 
 test('a time that is earlier than all marks names keys log', async () => {
