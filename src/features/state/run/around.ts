@@ -43,6 +43,8 @@ export async function around(session: Session, { command, options }: SharedRun, 
     if (session.signal.aborted) throw error
     if (error !== keeper.obstacle) await keeper.finish(false).catch(() => {})
     if (error !== keeper.obstacle && keeper.obstacle !== undefined) warnOfObstacle(session, keeper.obstacle)
+    // After the `change-ip` of another administrator, the old inventory is the cause, and the error advises to move back.
+    await warnOfOtherInventory(keeper, parts, command).catch(() => {})
     throw error
   } finally {
     keeper.close()
@@ -108,19 +110,23 @@ async function finish(keeper: Keeper, isDone: boolean): Promise<void> {
   }
 }
 
-async function reportLeftovers(keeper: Keeper, { local, replica }: Parts, command: string): Promise<void> {
-  const { session, obstacle, isApplying, inventory } = keeper
+async function warnOfOtherInventory(keeper: Keeper, { local }: Parts, command: string): Promise<void> {
+  const { session, isApplying, inventory } = keeper
+  if (isApplying || !frequent.has(command) || local.isInUse()) return
+  const other = otherInventory(local.position(), inventory)
+  if (other === undefined) return
+  const next =
+    command === 'plan' ? await reportOther(session, local, other, inventory) : 'to see the difference: etcd-deploy plan'
+  session.emit({ type: 'warning', code: 'inventory-outdated', message: appliedText(other), next: [next] })
+}
+
+async function reportLeftovers(keeper: Keeper, parts: Parts, command: string): Promise<void> {
+  const { session, obstacle, isApplying } = keeper
+  const { local, replica } = parts
   if (obstacle !== undefined) return warnOfObstacle(session, obstacle)
+  await warnOfOtherInventory(keeper, parts, command)
   if (isApplying || !frequent.has(command) || local.isInUse()) return
   const position = local.position()
-  const other = otherInventory(position, inventory)
-  if (other !== undefined) {
-    const next =
-      command === 'plan'
-        ? await reportOther(session, local, other, inventory)
-        : 'to see the difference: etcd-deploy plan'
-    session.emit({ type: 'warning', code: 'inventory-outdated', message: appliedText(other), next: [next] })
-  }
   const lacking = [...replica.held].flatMap(([host, id]) => (id === position.base?.id ? [] : [host]))
   const next = ['to store it: etcd-deploy up']
   if (replica.hasUnstored())

@@ -1,8 +1,11 @@
+import { writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import type { RunEvent } from '../../../../src/engine/events.ts'
 import { meaningOf, spellingOf } from '../../../../src/features/state/inventory.ts'
+import { around } from '../../../../src/features/state/run/around.ts'
 import { confirmUndoing } from '../../../../src/features/state/run/other-inventory.ts'
 import { createAsk } from '../../../../src/ui/ask.ts'
-import { Controller, inventory, value } from './controllers.ts'
+import { Controller, hostNames, inventory, twoControllers, value } from './controllers.ts'
 
 const withLevel = (level: string) => ({ ...inventory, value: { ...value, settings: { 'log-level': level } } })
 
@@ -21,4 +24,18 @@ test('the --yes of another command than up does not undo an inventory with one t
   })
   await undo(inventory, true)
   await undo(withLevel('debug'), false)
+})
+
+test('a plan that is refused still shows the inventory of the other administrator', async () => {
+  const { ana, ben } = await twoControllers()
+  await ana.connect().store(hostNames, withLevel('warn'))
+  await ben.fetch()
+  const { cluster, state } = ben
+  writeFileSync(cluster.file, JSON.stringify(value))
+  const events: RunEvent[] = []
+  const { signal } = new AbortController()
+  const session = { cluster, state, connections: new Map(), signal, emit: (event: RunEvent) => events.push(event) }
+  const refused = around(session as never, { command: 'plan', options: {} }, () => Promise.reject(new Error('refused')))
+  await expect(refused).rejects.toThrow('refused')
+  expect(events).toMatchObject([{ diff: expect.stringContaining('log-level') }, { code: 'inventory-outdated' }])
 })
