@@ -2,6 +2,7 @@ import { refusedError, usageError, type DeployError } from '../../../base/errors
 import { task } from '../../../engine/task.ts'
 import { isInRange } from '../../../etcd/kv/model.ts'
 import { markBefore, markText, timeText } from '../../../etcd/moment.ts'
+import { memberList } from '../../../observe/members.ts'
 import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 import type { Member } from '../member.ts'
@@ -9,18 +10,19 @@ import { selectionArguments, type Selection } from '../selection.ts'
 import { readRevision, type NewSpool } from '../spools.ts'
 import { baseFor, marksOf, readArchive, type Archive } from './archive.ts'
 import type { Past, Wanted } from './model.ts'
+import { shareNoMember } from './origin.ts'
 import { NotInSnapshot, readBackup, readFrom } from './snapshot.ts'
 
 export interface Search extends Selection {
   session: Session
   options: CommonOptions
-  member: Pick<Member, 'kv' | 'clusterId' | 'revision'>
+  member: Pick<Member, 'kv' | 'clusterId' | 'revision' | 'observed'>
   newSpool: NewSpool
 }
 
 /** Copies the keys of a moment to the controller, from the cheapest source that has them. Afterwards no compaction can take them away. */
 export function findPast(search: Search, wanted: Wanted): Promise<Past> {
-  if (wanted.kind === 'from') return readFrom(search.session, wanted, search)
+  if (wanted.kind === 'from') return fromNamed(search, wanted)
   return wanted.kind === 'time' ? atTime(search, wanted.timeMs) : atRevision(search, wanted.revision)
 }
 
@@ -31,6 +33,20 @@ export function timeUnknown(search: Pick<Search, 'prefix' | 'range' | 'options'>
     message: `no revision is known for ${timeText(timeMs)}: etcd's history has no times, and no backup or journal is older`,
     next: [`find the revision before the change: ${log}`, 'then give that revision instead of the time'],
   })
+}
+
+/** Only warns, because a restore of the whole cluster also gives all members new IDs. */
+async function fromNamed(search: Search, wanted: Extract<Wanted, { kind: 'from' }>): Promise<Past> {
+  const { session, member } = search
+  const past = await readFrom(session, wanted, search)
+  const present = (memberList(member.observed) ?? []).map(({ id }) => id)
+  if (shareNoMember(past.memberIds ?? [], present))
+    session.emit({
+      type: 'warning',
+      message: `${wanted.from} has no member in common with ${session.cluster.name}: it is from another cluster, or this one was restored or got all new members since then`,
+      next: ['check that this is the snapshot and the inventory that you mean'],
+    })
+  return past
 }
 
 async function atRevision(search: Search, revision: number): Promise<Past> {

@@ -15,6 +15,7 @@ import { claimPart } from '../../../session/transfer/part-files.ts'
 import { fetchBackup, readBackups, unpackedSnapshot, type BackupJson } from '../../backups/api.ts'
 import type { NewSpool } from '../spools.ts'
 import type { Past, Wanted } from './model.ts'
+import { memberIdsIn } from './origin.ts'
 
 export interface Reading {
   range: KeyRange
@@ -98,6 +99,10 @@ async function readSnapshot(
     const spool = newSpool()
     const input = { descriptor, sizeBytes, range: { range, revision, spool: spool.descriptor } }
     spool.index = await runJob('range', input, { signal: options.signal })
-    return { source: { ...source, revision, knownAt: null }, spool }
+    return {
+      source: { ...source, revision, knownAt: null },
+      spool,
+      memberIds: memberIdsIn(bytesOf(descriptor), sizeBytes),
+    }
   })
 }

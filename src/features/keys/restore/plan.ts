@@ -54,16 +54,16 @@ export async function newPlan(
     const { spool: now } = await readPresent(member.kv, range, newSpool)
     const steps =
       aim instanceof UndoFile ? undoSteps(aim, now, leftOut) : restoreSteps({ old: aim.spool, now }, options, leftOut)
-    return UndoFile.write(session.state.snapshotFolder(), header, preview.counting(steps))
+    return UndoFile.write(session.state.snapshotFolder(), header, preview.counting(steps), leftOut)
   })
   const historyRevision = 'source' in aim && aim.source.kind === 'history' ? aim.source.revision : undefined
   return { file, preview, leftOut, isResumed: false, historyRevision }
 }
 
 export async function resumedPlan(file: UndoFile): Promise<Plan> {
-  const [{ outcomes }, preview] = [await file.progress(), new Preview()]
+  const [{ outcomes, leftOut }, preview] = [await file.progress(), new Preview()]
   for await (const step of file.steps()) if (!outcomes.has(step.index)) preview.add(step)
-  return { file, preview, leftOut: nothingLeftOut(), isResumed: true }
+  return { file, preview, leftOut, isResumed: true }
 }
 
 export function begunText({ header }: UndoFile): string {

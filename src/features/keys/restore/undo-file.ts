@@ -5,7 +5,7 @@ import { z } from 'zod'
 
 import { usageError, type DeployError } from '../../../base/errors.ts'
 import { claimPart } from '../../../session/transfer/part-files.ts'
-import type { Step } from './steps.ts'
+import { nothingLeftOut, type LeftOut, type Step } from './steps.ts'
 
 const headerSchema = z.object({
   format: z.literal('etcd-deploy keys restore 1'),
@@ -33,6 +33,7 @@ export interface Progress {
   outcomes: Map<number, number>
   /** The steps whose keys another client has given another value. */
   conflicts: Set<number>
+  leftOut: LeftOut
 }
 
 /** One line of the progress. The steps in `indexes` have the outcome `revision`. */
@@ -40,7 +41,8 @@ export type Entry = { sent: number } | { revision: number; indexes: number[] } |
 
 /**
  * The plan of a restore, which resumes it even after a compaction, and undoes it. Each line is JSON: the header, the steps as
- * `[key, guard, before, after]` in base64, the number of steps, and then the progress. A second file marks it as unfinished.
+ * `[key, guard, before, after]` in base64, the number of steps, what was left out, and then the progress. A second file marks it as
+ * unfinished.
  */
 export class UndoFile {
   path: string
@@ -51,11 +53,11 @@ export class UndoFile {
     this.header = header
   }
 
-  /** Writes a hidden file, which `begin` or `discard` must follow. */
-  static async write(folder: string, header: Header, steps: AsyncIterable<Step>): Promise<UndoFile> {
+  /** Writes a hidden file, which `begin` or `discard` must follow. `leftOut` is read after the last step. */
+  static async write(folder: string, header: Header, steps: AsyncIterable<Step>, leftOut: LeftOut): Promise<UndoFile> {
     const { path } = await claimPart(folder, 'keys.undo', false)
     try {
-      await writeFile(path, textOf(header, steps), { mode: 0o600, flag: 'wx', flush: true })
+      await writeFile(path, textOf(header, steps, leftOut), { mode: 0o600, flag: 'wx', flush: true })
     } catch (error) {
       await rm(path, { force: true })
       throw error
@@ -112,12 +114,13 @@ export class UndoFile {
   }
 
   async progress(): Promise<Progress> {
-    const progress: Progress = { sent: 0, outcomes: new Map(), conflicts: new Set() }
+    const progress: Progress = { sent: 0, outcomes: new Map(), conflicts: new Set(), leftOut: nothingLeftOut() }
     for await (const line of this.#lines()) {
       // A line that a crash has cut off is skipped.
       const entry = line.startsWith('{') ? entrySchema.safeParse(parsed(line)).data : undefined
       if (entry === undefined) continue
       if ('sent' in entry) progress.sent = Math.max(progress.sent, entry.sent)
+      else if ('leftOut' in entry) progress.leftOut = entry.leftOut
       else if ('conflicts' in entry) for (const index of entry.conflicts) progress.conflicts.add(index)
       else for (const index of entry.indexes) progress.outcomes.set(index, entry.revision)
     }
@@ -156,12 +159,13 @@ const entrySchema = z.union([
   z.object({ sent: z.int() }),
   z.object({ revision: z.int(), indexes: z.array(z.int()) }),
   z.object({ conflicts: z.array(z.int()) }),
+  z.object({ leftOut: z.object({ leased: z.int(), changed: z.int(), created: z.int(), rewritten: z.int() }) }),
 ])
 /** Two values in base64, each three times as large as the largest request that etcd recommends. */
 const longestLine = 80 * 2 ** 20
 const where = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'
 
-async function* textOf(header: Header, steps: AsyncIterable<Step>): AsyncGenerator<string> {
+async function* textOf(header: Header, steps: AsyncIterable<Step>, leftOut: LeftOut): AsyncGenerator<string> {
   let text = `${JSON.stringify({ format: headerSchema.shape.format.value, ...header })}\n`
   let count = 0
   for await (const { key, guard, before, after } of steps) {
@@ -171,7 +175,7 @@ async function* textOf(header: Header, steps: AsyncIterable<Step>): AsyncGenerat
     yield text
     text = ''
   }
-  yield `${text}{"steps":${count}}\n`
+  yield `${text}{"steps":${count}}\n${JSON.stringify({ leftOut })}\n`
 }
 
 function bytesOf(text: string | null): Buffer | undefined {

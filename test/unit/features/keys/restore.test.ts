@@ -7,18 +7,21 @@ import type { KvClient } from '../../../../src/etcd/kv/client.ts'
 import { KvError } from '../../../../src/etcd/kv/errors.ts'
 import { prefixRange, type Write } from '../../../../src/etcd/kv/model.ts'
 import { diffOf, diffText } from '../../../../src/features/keys/diff.ts'
+import { parseMemberList } from '../../../../src/etcd/etcdctl-output.ts'
 import { readChanges } from '../../../../src/features/keys/log/read.ts'
 import type { Search } from '../../../../src/features/keys/past/find.ts'
 import { readFile } from '../../../../src/features/keys/past/snapshot.ts'
-import { newPlan, type Plan } from '../../../../src/features/keys/restore/plan.ts'
+import { newPlan, resumedPlan, type Plan } from '../../../../src/features/keys/restore/plan.ts'
 import { requestOf, type RestoreOptions } from '../../../../src/features/keys/restore/request.ts'
 import { UndoFile } from '../../../../src/features/keys/restore/undo-file.ts'
 import { writeSteps, type Writing, type Written } from '../../../../src/features/keys/restore/write.ts'
 import { readPresent, withSpools } from '../../../../src/features/keys/spools.ts'
+import type { ObservedState } from '../../../../src/observe/state.ts'
 import type { Session } from '../../../../src/session/session.ts'
 import { contentsOf, deleteKeys, fillKeys } from '../../../integration/keys/client.ts'
 import { toldBy } from '../../cli/local-hosts.ts'
 import { someReleases, startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
+import { cluster, etcd as observedEtcd, host, reading } from '../../observe/samples.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 const { signal } = new AbortController()
@@ -42,11 +45,16 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
   const put = async (key: string, value: string | Buffer, lease = 0n): Promise<number> =>
     (await kv.txn({ writes: [{ type: 'put', key: bytes(key), value: Buffer.from(value), lease }] })).revision
 
-  async function plan(prefix: string, options: RestoreOptions, emit: Session['emit'] = () => {}): Promise<Plan> {
+  async function plan(
+    prefix: string,
+    options: RestoreOptions,
+    emit: Session['emit'] = () => {},
+    observed: ObservedState = reading().observed,
+  ): Promise<Plan> {
     const state = { snapshotFolder: () => etcd.folder }
     const session = { cluster: { name: 'test' }, state, signal, emit } as unknown as Session
     const request = await requestOf(prefix, options)
-    const member: Search['member'] = { kv, ...(await kv.head()) }
+    const member: Search['member'] = { kv, observed, ...(await kv.head()) }
     const made = await withSpools(etcd.folder, (newSpool) =>
       newPlan({ ...request, session, options, member, newSpool }, request, options),
     )
@@ -112,6 +120,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     ])
     const restore = await plan('d/', { revision })
     expect(restore.leftOut).toMatchObject({ changed: 1, created: 1, leased: 2 })
+    expect((await resumedPlan(await UndoFile.read(restore.file.path))).leftOut).toEqual(restore.leftOut)
     expect(restore.preview.lines()).toEqual(['  bring back 1 key:', '    d/deleted'])
     const everything = await plan('d/', { revision, overwrite: true, prune: true })
     expect([everything.preview.count, everything.leftOut.leased]).toEqual([3, 2])
@@ -129,6 +138,24 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
       true,
       true,
     ])
+  })
+
+  test('a snapshot of another cluster gets a warning', async () => {
+    await put('o/a', 'old')
+    const from = join(etcd.folder, 'origin.db')
+    await etcd.etcdctl('snapshot', 'save', from)
+    const warnings = async (observed: ObservedState): Promise<string[]> => {
+      const messages: string[] = []
+      await plan('o/', { from }, (event) => void (event.type === 'warning' && messages.push(event.message)), observed)
+      return messages
+    }
+    const [of, { members = [] } = {}] = [cluster(), parseMemberList(await etcd.etcdctl('member', 'list', '-w', 'json'))]
+    expect(members).toHaveLength(1)
+    const hosts = of.nodes.map(
+      ({ name }) => [name, host(of, name, { etcd: observedEtcd(of, name, { members }) })] as const,
+    )
+    expect(await warnings(reading(Object.fromEntries(hosts)).observed)).toEqual([])
+    expect(await warnings(reading().observed)).toEqual([expect.stringContaining('from another cluster')])
   })
 
   test('writes after the comparison stay, and the undo leaves them alone', async () => {
