@@ -21,11 +21,15 @@ export function dueWork(cluster: Cluster, store: PkiStore, { status, observed }:
   )
   return {
     renew: dueForRenewal(cluster, store, observed),
-    deliver: outdated.map(({ client, host }) => `${client} on ${host}`),
+    deliver: outdated.map(deliveryName),
     defragment: mayDefragment
       ? mostlyUnused(observed).filter((name) => checkDefrag(cluster, name, observed).length === 0)
       : [],
   }
+}
+
+export function deliveryName({ client, host }: { client: string; host: string }): string {
+  return `${client} on ${host}`
 }
 
 /** One line for each kind of work, such as `renew node1 (server)`. */

@@ -9,7 +9,7 @@ import { describeSame } from '../../session/applied.ts'
 import { noColors } from '../../ui/colors.ts'
 import { checkDefrag, mostlyUnused } from '../space/api.ts'
 import { problemLines, type ClusterStatus, type CurrentStatus } from '../status/api.ts'
-import type { Due } from './due.ts'
+import { deliveryName, type Due } from './due.ts'
 
 /** Something that needs a person. */
 export interface MaintainFinding {
@@ -47,8 +47,8 @@ export function findingsOf(facts: Facts): MaintainFinding[] {
 }
 
 /** All that decides the exit code of `status`. Its other warnings, such as a slow disk, may stay for years, and would be reported every night. */
-function ofStatus({ status, sections }: Facts): MaintainFinding[] {
-  const lines = problemLines(withoutUncheckedPasswords(status), noColors, sections)
+function ofStatus({ status, sections, left }: Facts): MaintainFinding[] {
+  const lines = problemLines(withoutDueDeliveries(withoutUncheckedPasswords(status), left), noColors, sections)
   const { notSeen } = status.drift
   const warnings = status.warnings.filter(
     ({ code = '', isError, needsAttention }) =>
@@ -65,6 +65,14 @@ function ofStatus({ status, sections }: Facts): MaintainFinding[] {
 function withoutUncheckedPasswords(status: ClusterStatus): ClusterStatus {
   const { auth } = status
   return auth === undefined || auth.enabled === null ? status : { ...status, auth: { ...auth, notChecked: [] } }
+}
+
+/** A dry run has named these as due already. Files that a delivery refuses to replace still need a person. */
+function withoutDueDeliveries(status: ClusterStatus, left: Due | undefined): ClusterStatus {
+  const deliveries = status.deliveries?.filter(
+    (each) => left?.deliver.includes(deliveryName(each)) !== true || each.differs?.endsWith('is not replaced') === true,
+  )
+  return { ...status, ...(deliveries && { deliveries }) }
 }
 
 const alsoReported = new Set(['disk-full', 'backup-suspect', 'certificates-revoked'])

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { homedir } from 'node:os'
 import { dirname } from 'node:path'
 
+import { refusedError } from '../../../base/errors.ts'
 import { quoteIfNeeded } from '../../../base/quote.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { dayS, intervalText } from '../interval.ts'
@@ -78,9 +79,21 @@ export function cronLine(job: Job, wantedS: number): string {
   const times = everyS < 3600 ? `*/${everyS / 60} *` : `${minute} ${hours}`
   const variables = Object.entries(job.environment).map(([key, value]) => `${key}=${quoteIfNeeded(value)}`)
   const words = [...job.words, '--every', intervalText(everyS)].map(quoteIfNeeded)
-  const command = `cd ${quoteIfNeeded(job.directory)} && ${[...variables, ...words].join(' ')}`
-  return `${times} * * *  ${command.replaceAll('%', '\\%')}`
+  const command = `cd ${quoteIfNeeded(job.directory)} && ${[...variables, ...words].join(' ')}`.replaceAll('%', '\\%')
+  const bytes = Buffer.byteLength(command)
+  if (bytes > longestCronCommand)
+    throw refusedError({
+      message: `the command for cron would have ${bytes} bytes, and cron refuses or cuts one of about 1,000`,
+      next: [
+        `use a PATH with only the programs that your inventory needs: PATH=/usr/local/bin:/usr/bin:/bin ${[...job.words, '--install'].map(quoteIfNeeded).join(' ')}`,
+        'or move the inventory to a shorter path',
+      ],
+    })
+  return `${times} * * *  ${command}`
 }
+
+/** Vixie cron and most of its descendants read a command into a buffer of 1,000 bytes (`MAX_COMMAND`). */
+const longestCronCommand = 990
 
 const nightHour = '03'
 

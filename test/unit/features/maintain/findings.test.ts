@@ -5,6 +5,7 @@ import type { AuthStatus } from '../../../../src/features/auth/status/section.ts
 import type { BackupJson } from '../../../../src/features/backups/info/backup-model.ts'
 import { jobLayoutOf } from '../../../../src/features/backups/job/layout.ts'
 import { backupsSection } from '../../../../src/features/backups/status/section.ts'
+import type { Due } from '../../../../src/features/maintain/due.ts'
 import { findingsOf } from '../../../../src/features/maintain/findings.ts'
 import { defragTool } from '../../../../src/features/space/steps.ts'
 import type { ClusterStatus } from '../../../../src/features/status/model.ts'
@@ -31,10 +32,18 @@ interface Case {
   status?: Partial<ClusterStatus>
   /** The age of a CA that lasts a year. */
   caDays?: number
+  left?: Due
 }
 
 /** The findings for three healthy members, each as one line with its fixes. */
-async function reported({ of = cluster({ version }), node1, ofSections, status, caDays = 0 }: Case): Promise<string[]> {
+async function reported({
+  of = cluster({ version }),
+  node1,
+  ofSections,
+  status,
+  caDays = 0,
+  left,
+}: Case): Promise<string[]> {
   const file = { type: 'file', mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 } as const
   const { timer, settings } = jobLayoutOf(of)
   const paths = [defragTool(of, version), ...(of.backup === undefined ? [] : [timer, settings])]
@@ -42,7 +51,7 @@ async function reported({ of = cluster({ version }), node1, ofSections, status, 
   const hosts = of.nodes.map(({ name }) => [name, host(of, name, { files, ...(name === 'node1' && node1) })] as const)
   const read = reading(Object.fromEntries(hosts), { cluster: of, ...(ofSections && { ofSections }) })
   const store = await createPki(join(temporaryFolder(), 'pki'), of.name, { ...of.tls, caYears: 1 }, daysAgo(caDays))
-  const facts = { cluster: of, local: of, store, sections, observed: read.observed }
+  const facts = { cluster: of, local: of, store, sections, observed: read.observed, ...(left && { left }) }
   return findingsOf({ ...facts, status: { ...statusOf(read), ...status } }).map((each) =>
     [each.code, each.host, each.message, ...each.next].filter((part) => part !== undefined).join(' | '),
   )
@@ -54,6 +63,16 @@ function lines(...patterns: RegExp[]): unknown[] {
 
 test('a cluster without problems has no findings', async () => {
   expect(await reported({})).toEqual([])
+})
+
+test('a dry run does not warn of a delivery that it names as due', async () => {
+  const files = { client: 'app', directory: '/tls', notSeen: null, notAfter: null, daysLeft: null, due: false }
+  const status = { deliveries: ['db1', 'db2'].map((name) => ({ ...files, host: name, differs: 'missing' })) }
+  const left = { renew: [], deliver: ['app on db1'], defragment: [] }
+  expect(await reported({ status })).toEqual(lines(/db1.*missing/, /db2.*missing/))
+  expect(await reported({ status, left })).toEqual(lines(/db2.*missing/))
+  const differs = '/tls/ca.crt does not belong to this cluster, and is not replaced'
+  expect(await reported({ status: { deliveries: [{ ...files, host: 'db1', differs }] }, left })).toHaveLength(1)
 })
 
 function backup(days: number, parts: Partial<BackupJson> = {}): BackupJson {

@@ -67,6 +67,13 @@ describe('the texts of a schedule', () => {
     expect(execFileSync('sh', ['-c', command.replaceAll('\\%', '%')]).toString()).toBe(`[${inventory}][--every][1d]`)
   })
 
+  test('a command that cron would cut is refused', () => {
+    const withPath = (PATH: string): string => cronLine({ ...job, environment: { PATH } }, 86_400)
+    expect(withPath('/bin:'.repeat(160))).toContain('--every 1d')
+    for (const path of ['/bin:'.repeat(200), 'é'.repeat(500)])
+      expect(() => withPath(path)).toThrow('cron refuses or cuts')
+  })
+
   test.each([
     [10, /^\*:\*:0\/10$/, /^\*\/1 \* .*--every 1m$/],
     [900, /^\*:0\/15:00$/, /^\*\/15 \* /],
