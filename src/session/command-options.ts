@@ -45,6 +45,8 @@ export const allowDowntime = 'continue even if the cluster loses its quorum temp
 export const noSnapshot = 'save no snapshot before the first change'
 export const skipHashCheck = "accept a copy of a member's database (member/snap/db), which has no checksum"
 export const useBackup = 'instead of downloading that snapshot, use a backup of the present data on a host'
+export const sharedState =
+  'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH'
 export const verbose = 'show every step with its reason, and every command on every host'
 const yes = 'answer yes to all questions, except about host keys, lost quorum, dead hosts and changed access'
 

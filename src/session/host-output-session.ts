@@ -10,7 +10,7 @@ import { onInterrupt } from './interrupt.ts'
 import { narrowed } from './inventory/find-node.ts'
 import { givenFlags, type CommonOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
-import { fetchSharedState } from './sharing.ts'
+import { fetchSharedState, notesAsWarnings } from './sharing.ts'
 import { toExitCode } from './print-error.ts'
 import type { StoredState } from '../state/state.ts'
 import { loadCluster } from './load-cluster.ts'
@@ -95,9 +95,7 @@ async function openHosts(
   const among = { ...cluster, nodes: cluster.nodes.filter(({ name }) => on?.has(name) ?? true) }
   for (const [name, connection] of await connect((how) => connectToMembers(among, undefined, how)))
     connections.set(name, connection)
-  // The JSON of these commands has no notes.
-  const asWarning: Emit = (event) => emit(event.type === 'note' ? { type: 'warning', message: event.message } : event)
-  await fetchSharedState({ cluster, state, connections, emit: asWarning, reveal, signal })
+  await fetchSharedState({ cluster, state, connections, emit: notesAsWarnings(emit), reveal, signal })
   return {
     cluster: among,
     state,

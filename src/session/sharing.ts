@@ -1,3 +1,4 @@
+import type { Emit } from '../engine/events.ts'
 import type { ExitCode } from '../base/errors.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { features } from './feature.ts'
@@ -50,4 +51,9 @@ async function sharerOf({ state }: Cluster): Promise<SharesState | undefined> {
   return features()
     .find(({ sharesState }) => sharesState !== undefined)
     ?.sharesState?.()
+}
+
+/** For the fetch of a command whose JSON has no notes. */
+export function notesAsWarnings(emit: Emit): Emit {
+  return (event) => emit(event.type === 'note' ? { type: 'warning', message: event.message } : event)
 }

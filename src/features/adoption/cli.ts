@@ -1,7 +1,14 @@
 import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
+import {
+  abort,
+  allowDowntime,
+  noSnapshot,
+  useBackup,
+  withHostOptions,
+  sharedState,
+} from '../../session/command-options.ts'
 
 export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('adopt'), [
@@ -32,10 +39,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
       '--root-password <source>',
       "where the password of etcd's user root comes from: prompt, env:NAME or file:PATH",
     )
-    .option(
-      '--state <how>',
-      'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH',
-    )
+    .option('--state <how>', sharedState)
     .option('--convert', 'run the members as units of etcd-deploy, one after the other, with the same data')
     .option('--on <nodes>', 'with --convert: only these nodes (names, separated by commas)')
     .option('--ca-cert <file>', 'with --convert: certificate of the CA, if its key is not on the hosts')

@@ -1,7 +1,7 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { basic, changing, withFile, withHostOptions } from '../../session/command-options.ts'
+import { basic, changing, withFile, withHostOptions, sharedState } from '../../session/command-options.ts'
 
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('init'), [
@@ -21,10 +21,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH',
     )
     .option('--tls <mode>', 'mutual, server or off (default: mutual)')
-    .option(
-      '--state <how>',
-      'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH',
-    )
+    .option('--state <how>', sharedState)
     .option('--no-try', 'do not connect to the hosts')
     .action(async (file, options) =>
       end(await (await import('./init/command.ts')).init(withFile(options, file), root.version() ?? '')),

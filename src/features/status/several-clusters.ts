@@ -18,7 +18,7 @@ import { givenFlags, type CommonOptions } from '../../session/options.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { wordFailure } from '../../session/print-error.ts'
 import { loadCluster } from '../../session/load-cluster.ts'
-import { fetchSharedState } from '../../session/sharing.ts'
+import { fetchSharedState, notesAsWarnings } from '../../session/sharing.ts'
 import { machineContext } from '../../session/machines.ts'
 import { loadSections, readMachines } from './sections.ts'
 
@@ -70,8 +70,7 @@ async function statusIn(file: string, connecting: Omit<Connecting, 'emit'>, emit
   const connections = await connectToMembers(cluster, undefined, { ...connecting, emit })
   try {
     const context = { cluster, state, connections, emit, signal }
-    const asWarning: Emit = (event) => emit(event.type === 'note' ? { type: 'warning', message: event.message } : event)
-    await fetchSharedState({ ...context, emit: asWarning, reveal: connecting.reveal })
+    await fetchSharedState({ ...context, emit: notesAsWarnings(emit), reveal: connecting.reveal })
     const reading = await readStatus(context, () => readMachines(machineContext({ ...connecting, ...context })))
     return statusOf(await deepened(context, connecting.options, reading), await loadSections())
   } finally {
