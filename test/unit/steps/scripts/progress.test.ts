@@ -12,17 +12,19 @@ import { putPrograms, temporaryFolder } from '../local-script.ts'
 const bytes = 400e6
 
 /** Node.js cannot map a file, but the kernel counts new memory in the same way. */
-const reads = 'const read = []; setInterval(() => read.length < 40 && read.push(Buffer.alloc(1e7, 1)), 500)'
-const idles = 'setInterval(() => {}, 1000)'
+const reading = 'const read = []; setInterval(() => read.length < 40 && read.push(Buffer.alloc(1e7, 1)), 500)'
+const reads = [process.execPath, '-e', `${reading}; console.log()`] as const
+/** Not Node.js: the kernel would count the pages of its large program whenever the processes of other tests use them. */
+const idles = ['/bin/sh', '-c', 'echo; exec /bin/sleep 600'] as const
 
 /** A host whose member is this program. The member is ready, and etcdctl answers, once `finish` was called. */
-async function hostWith(program: string, { onTestFinished }: TestContext) {
+async function hostWith([program, ...args]: readonly [string, ...string[]], { onTestFinished }: TestContext) {
   const folder = await temporaryFolder(onTestFinished)
   const [database, finished] = [join(folder, 'member/snap/db'), join(folder, 'finished')]
   mkdirSync(join(folder, 'member/snap'), { recursive: true })
   writeFileSync(database, '')
   truncateSync(database, bytes)
-  const member = spawn(process.execPath, ['-e', `${program}; console.log()`], { env: { ETCD_DATA_DIR: folder } })
+  const member = spawn(program, args, { env: { ETCD_DATA_DIR: folder } })
   onTestFinished(() => void member.kill('SIGKILL'))
   await once(member.stdout, 'data')
   await putPrograms(folder, {
@@ -35,14 +37,14 @@ async function hostWith(program: string, { onTestFinished }: TestContext) {
     folder,
     access,
     /** Lets the work end at the first report after this time. */
-    async run(text: string, args: string[], afterMs = 0) {
+    async run(text: string, words: string[], afterMs = 0) {
       const totals = new Set<number>()
       const endMs = performance.now() + afterMs
       const onProgress = (_: number, total: number): void => {
         totals.add(total)
         if (performance.now() >= endMs) writeFileSync(finished, '')
       }
-      const script = { text: `PATH=${folder}:$PATH\n${text}`, args }
+      const script = { text: `PATH=${folder}:$PATH\n${text}`, args: words }
       const { blocks } = await runBlocks(localShell(), [script], runOptions({ onProgress, timeoutMs: 30_000 }))
       return { ...blocks[0], totals: [...totals] }
     },
