@@ -11,6 +11,7 @@ import { shellcheck } from './shellcheck.ts'
 import { npmScript, stage, total, type Counts } from './stage.ts'
 import { summaryText, type Summary } from './summary.ts'
 import { everyRun, fullFiles, otherSuites, releaseFiles } from './tiers.ts'
+import { runUnitFiles } from './unit-files.ts'
 import { runProject } from './vitest.ts'
 
 // Words limit the integration tests to files with one of them in the path: `npm run test:full -- backups`.
@@ -59,8 +60,9 @@ async function staticChecks(): Promise<void> {
 }
 
 async function unitTests(): Promise<Counts> {
-  const results = await runProject('unit')
+  const { results, unstable } = await runUnitFiles((files) => runProject('unit', { files }), values.once)
   summary.results.push(...results)
+  summary.unstable.push(...unstable)
   return total(results)
 }
 

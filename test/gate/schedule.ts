@@ -38,11 +38,8 @@ export async function runFiles(files: readonly string[], schedule: Schedule): Pr
     const { file, failed } = job
     const isTooLate = schedule.timeIsUp.aborted && failed === undefined
     const result = isTooLate ? undefined : await schedule.run(file, lab, failed !== undefined)
-    if (failed !== undefined) {
-      const hasPassed = result !== undefined && result.passed > 0 && result.failed === 0
-      if (hasPassed) outcome.unstable.push(file)
-      outcome.results.push(hasPassed ? result : failed)
-    } else if (result === undefined) outcome.notRun.push(file)
+    if (failed !== undefined) noteRepetition(outcome, failed, result)
+    else if (result === undefined) outcome.notRun.push(file)
     else if (result.failed > 0 && schedule.once !== true) waiting.unshift({ file, failed: result })
     else outcome.results.push(result)
   }
@@ -58,6 +55,13 @@ export async function runFiles(files: readonly string[], schedule: Schedule): Pr
     await Promise.race([...running.values()].map(({ ended }) => ended))
   }
   return outcome
+}
+
+/** A repetition counts only if it has run tests and all have passed. */
+export function noteRepetition(outcome: Outcome, failed: FileResult, repeated: FileResult | undefined): void {
+  const hasPassed = repeated !== undefined && repeated.passed > 0 && repeated.failed === 0
+  if (hasPassed) outcome.unstable.push(failed.file)
+  outcome.results.push(hasPassed ? repeated : failed)
 }
 
 function nextJob(waiting: readonly Job[], running: readonly Job[], isFirstLab: boolean): Job | undefined {
