@@ -4,20 +4,11 @@ still_runs() {
   keeps_crashing && return 1
   case $active in active | activating) return 0 ;; *) return 1 ;; esac
 }
-# A member that loads its data is busy, while one that waits for its peers is idle. Without a process, systemd still runs ExecStartPre.
+# Without a process, systemd still runs ExecStartPre.
 still_loads() {
   [ "$active" = activating ] && [ "$sub" != auto-restart ] && [ "${restarts:-0}" = "${restarts_before:-0}" ] || return 1
   [ "$pid" != 0 ] && [ -z "$loading" ] || return 0
-  work_before=$(work_of_member); sleep 1
-  [ $(($(work_of_member) - work_before)) -ge 20 ]
-}
-# Hundredths of a second on the CPU, plus MiB read from the disk.
-work_of_member() {
-  { read -r stat <"/proc/$pid/stat"; } 2>/dev/null || { echo 0; return; }
-  # shellcheck disable=SC2086 # Numbers and a letter
-  set -- ${stat##*) }
-  disk=$(sed -n 's/^read_bytes: //p' "/proc/$pid/io" 2>/dev/null) || :
-  echo $((${12} + ${13} + ${disk:-0} / 1048576))
+  works_this_second
 }
 begin_restart() {
   read_unit; old_pid=$pid; [ "$old_pid" != 0 ] || old_pid=

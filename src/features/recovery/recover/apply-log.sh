@@ -4,6 +4,7 @@
 
 database=$1 needed=$2 patience=$3; shift 3
 . ../../../observe/use-member.sh
+. ../../../observe/member-works.sh
 
 cannot_run() {
   journalctl -u "$unit" -n 200 --no-pager -o cat 2>/dev/null | grep -iE 'panic|fatal|refusing| C \|' | tail -n 1 | cut -c1-400 >&2
@@ -12,6 +13,8 @@ cannot_run() {
 runs_raft() {
   journalctl -b -u "$unit" "_PID=$pid" -n 200 --no-pager -o cat 2>/dev/null | grep -qE 'starting a new election|failed to publish|publish error'
 }
+# Its file does not change while it loads, which takes minutes for gigabytes. It gets a second for each 2 MB.
+still_loads() { [ "$seconds" -lt $((patience + ${now##* } / 2000000)) ] && works_this_second && seconds=$((seconds + 1)) && report_life; }
 read_unit
 if [ "$pid" = 0 ]; then
   systemctl reset-failed "$unit" 2>/dev/null || :
@@ -33,6 +36,8 @@ while [ "$quiet" -lt "$needed" ]; do
   now=$(stat -c '%y %s' "$database")
   if [ "$has_begun" ] && [ "$now" = "$before" ]; then quiet=$((quiet + 1)); else quiet=0; fi
   before=$now
+  if [ "$has_begun" = surely ] || runs_raft; then has_begun=surely
   # A member may write its messages to a file instead.
-  if [ "$seconds" -gt "$patience" ] || runs_raft; then has_begun=yes; fi
+  elif [ "$seconds" -gt "$patience" ] && ! still_loads; then has_begun=probably
+  else has_begun='' quiet=0; fi
 done
