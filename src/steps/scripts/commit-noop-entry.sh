@@ -34,6 +34,7 @@ extend_deadline() {
   find_data || return 0
   size=$(du -sk "$data/member/snap" 2>/dev/null | cut -f 1) || :
   [ "${size:-0}" -gt "${size_before:-0}" ] || return 0
-  size_before=$size until=$((seconds + deadline))
+  # After the last byte, etcd syncs the file, and nothing grows. Then it has a new database to load.
+  size_before=$size until=$((seconds + deadline + size / 20000)) loading_time=''
   [ "$size" -lt 1024 ] || received="receiving data: $((size / 1024)) MiB"
 }
