@@ -34,7 +34,8 @@ export async function journey(site: Site, snapshot: string, run: Run): Promise<v
 
   site.edit({ nodes: Object.fromEntries(hosts.map((name) => [name, { address: labHost(name).address }])) })
   if (!(await run('member add', 'node2'))) return
-  await run('member replace', 'node2')
+  // The second run resumes, as `recover` needs two voters to lose their quorum.
+  if (!(await run('member replace', 'node2')) && !(await run('member replace', 'node2'))) return
   rmSync(join(site.folder, '.etcd-deploy/snapshots'), { recursive: true, force: true })
 
   await hostOutput('node1', `${etcdctl} put last yes`)

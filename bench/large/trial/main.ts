@@ -16,7 +16,7 @@ import { runStep, type Step } from './step.ts'
 
 const usage = `npm run bench:trial -- GIB [--publish]
 Takes a database of this size, 0.1 to 8 GiB, through restore, backup, test, space --reclaim, member add, member replace and recover.
-It needs free disk space of seven times the size, and memory of three times. --publish writes bench/large/trial/README.md.`
+It needs free disk space of six times the size, and memory of three times. --publish writes bench/large/trial/README.md.`
 
 const say = (line: string): void => void process.stderr.write(`${line}\n`)
 const folder = mkdtempSync(join(tmpdir(), 'etcd-trial-'))
@@ -35,15 +35,15 @@ try {
 }
 
 async function trial(gibibytes: number, release: Release, publishes: boolean): Promise<void> {
-  const { bavail, bsize } = statfsSync(cache)
-  if (bavail * bsize < 7 * gibibytes * 2 ** 30) throw new LabError(`${cache} needs ${7 * gibibytes} GiB of free space`)
   const about = { gibibytes, version: release.version, program: await programNow() }
   const megabytes = Math.ceil((gibibytes * 2 ** 30) / 1e6 / keptShare)
   const logs = join(cache, 'bench/trial')
   rmSync(logs, { recursive: true, force: true })
   mkdirSync(logs, { recursive: true })
   say(`writing ${megabytes} MB; this snapshot and the logs stay in ${join(cache, 'bench')}`)
+  needSpace(3 * gibibytes)
   const snapshot = await snapshotOfSize(megabytes, release)
+  needSpace(5 * gibibytes)
   // Near the quota, a little free space is reason enough for a defragmentation.
   const settings = { 'quota-backend-bytes': Math.ceil(1.15e6 * megabytes) }
   const site = await newSite({ nodes: ['node1'], version: release.version, settings })
@@ -53,6 +53,8 @@ async function trial(gibibytes: number, release: Release, publishes: boolean): P
       const step = await runStep(site, logs, name, args)
       steps.push(step)
       say(JSON.stringify(step))
+      // A later step may end the trial.
+      if (publishes) await publish(trialPage(about, steps))
       if (step.code !== 0) process.exitCode = 1
       return step.code === 0
     })
@@ -62,8 +64,15 @@ async function trial(gibibytes: number, release: Release, publishes: boolean): P
     site.remove()
     await labReset(hosts)
   }
-  if (!publishes) return
+}
+
+function needSpace(gibibytes: number): void {
+  const { bavail, bsize } = statfsSync(cache)
+  if (bavail * bsize < gibibytes * 2 ** 30) throw new LabError(`${cache} needs ${gibibytes} GiB of free space`)
+}
+
+async function publish(text: string): Promise<void> {
   const page = join(import.meta.dirname, 'README.md')
-  writeFileSync(page, trialPage(about, steps))
+  writeFileSync(page, text)
   await mustRun('oxfmt', [page])
 }
