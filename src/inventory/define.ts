@@ -221,11 +221,11 @@ export interface TlsOptions {
   mode?: 'mutual' | 'server' | 'off'
   /** With `mode: 'mutual'`: whether the common name of a client certificate is a user of etcd (`--client-cert-auth`). Default: `true`. */
   clientCertAuth?: boolean
-  /** `false`: the certificates of members contain only DNS names, so every address of a node must be one. Default: `true`. */
+  /** `false`: the certificates of members contain IP addresses only from `sans` and `client.advertise`, so every address of a node must be a DNS name. Default: `true`. */
   ipAddresses?: boolean
   /** Serial numbers, in hex, of certificates to revoke, also of those that another tool has issued. A revocation is permanent. */
   revoked?: string[]
-  /** Type of every new key. Default: `ecdsa-p256`. */
+  /** Type of the key of each new certificate. Default: `ecdsa-p256`. */
   key?: 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048' | 'rsa-3072' | 'rsa-4096'
   /** Subject fields of every certificate, the CA included. */
   subject?: SubjectOptions
@@ -321,6 +321,6 @@ export interface ServiceOptions {
 export interface PkiOptions {
   /** Directory of the CA; a relative path starts at the inventory. Default: `pki`. */
   dir?: string
-  /** Passphrase of the CA's private key, needed only to sign. */
+  /** Passphrase of the CA's private key, needed only to sign, and for the trial of `maintain`. */
   passphrase?: SecretOption
 }

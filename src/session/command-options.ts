@@ -48,7 +48,7 @@ export const useBackup = 'instead of downloading that snapshot, use a backup of 
 export const sharedState =
   'share pki/ through the hosts: yes, no (default), or the source of its passphrase: prompt, env:NAME or file:PATH'
 export const verbose = 'show every step with its reason, and every command on every host'
-const yes = 'answer yes to all questions, except about host keys, lost quorum, dead hosts and changed access'
+const yes = 'answer yes, except to questions that name another option, as about host keys or dead hosts'
 
 function withInventory(command: Command) {
   return command.option(
