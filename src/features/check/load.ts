@@ -19,6 +19,7 @@ import { withLocks } from '../../session/with-locks.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { clean } from '../../ui/text.ts'
 import { bytesText } from '../../ui/units.ts'
+import { saveJournal } from '../journal/api.ts'
 import type { LoadResult } from './model.ts'
 import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
@@ -47,7 +48,10 @@ export async function withLoad<T>(
     const [leader] = reachedHosts(now).find(([, on]) => isLeader(on)) ?? []
     const node = cluster.nodes.reduce((chosen, other) => (chosen.name === leader ? other : chosen))
     const what = `write ${rate} from ${node.name} for a minute, then compact`
-    return work(() => task(emit, { id: 'load', what }, () => runLoad(locked, node, size)))
+    const result = await work(() => task(emit, { id: 'load', what }, () => runLoad(locked, node, size)))
+    // load.sh compacts even if the journal has failed, and cannot warn of that.
+    await saveJournal(locked)
+    return result
   })
 }
 
