@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
@@ -41,6 +42,8 @@ describe('a cluster whose hosts alone know the password of root', { timeout: 600
     const lost: NodeName[] = ['node2', 'node3']
     await hideHosts(lost)
     await Promise.all(lost.map((host) => hostOutput(host, 'pkill -KILL -x etcd; systemctl stop etcd')))
+    // The survivor forgets its leader within two election timeouts. Without a login, the test cannot ask it.
+    await sleep(3000)
     await run('recover', '--gone', lost.join(','), '--yes')
     expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
     await run('status')

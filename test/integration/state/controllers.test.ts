@@ -9,7 +9,7 @@ import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../
 import { expectSaved, warningsOf } from '../support/backups.ts'
 import { expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { loseHost } from '../support/lose-host.ts'
-import { hideHosts } from '../support/lost-hosts.ts'
+import { hideHosts, untilLeaderless } from '../support/lost-hosts.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemsOf, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf, tlsOf } from '../support/store.ts'
@@ -184,6 +184,7 @@ test('a removed member keeps no state, and recover needs no passphrase', async (
   await expectDone(ben.run(['member remove', 'node3', '--yes', '--no-snapshot']))
   expect(await hostOutput('node3', `ls ${stateFile} 2>/dev/null || :`)).toBe('')
   await loseHost('node2')
+  await untilLeaderless('node1')
   const recovered = await ben.run(['recover', '--gone', 'node2', '--yes'], without)
   expect(recovered.code, eventText(recovered)).toBe(0)
   expect(warningsOf(recovered)).toContain('only the local pki/ is used')
