@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ownEtcdctl, untilLeaderless } from '../../../test/integration/support/lost-hosts.ts'
 import type { Site } from '../../../test/integration/support/site.ts'
@@ -35,8 +35,8 @@ export async function journey(site: Site, snapshot: string, run: Run): Promise<v
   site.edit({ nodes: Object.fromEntries(hosts.map((name) => [name, { address: labHost(name).address }])) })
   if (!(await run('member add', 'node2'))) return
   // The second run resumes, as `recover` needs two voters to lose their quorum.
-  if (!(await run('member replace', 'node2')) && !(await run('member replace', 'node2'))) return
-  rmSync(join(site.folder, '.etcd-deploy/snapshots'), { recursive: true, force: true })
+  const replace = (): Promise<boolean> => run('member replace', 'node2', '--no-snapshot')
+  if (!(await replace()) && !(await replace())) return
 
   await hostOutput('node1', `${etcdctl} put last yes`)
   const keys = await countKeys()

@@ -20,7 +20,8 @@ export function trialPage({ gibibytes, version, program }: About, steps: readonl
 
 The hosts and the controller share ${machine}. So that the databases fit, the cluster has one member until \`member add\`, and then two.
 If a database has left the cache nevertheless, a script reads it again. sshd has \`ClientAliveInterval 15\`. The database is a twelfth larger until
-\`space --reclaim\`. During \`recover\`, the second host is frozen; its time includes the download of the copy.
+\`space --reclaim\`. \`member replace\` saves no snapshot first, as a third copy would not fit the memory.
+During \`recover\`, the second host is frozen; its time includes the download of the copy.
 
 ${markdownTable(['command', 'seconds', 'serves after, s', 'memory, MiB', 'longest block, ms', 'longest silence, s', 'load'], rows)}
 
