@@ -1,8 +1,8 @@
 import { labCommand, labs } from './lab.ts'
 import type { FileResult } from './reporter.ts'
 import { runFiles, type Outcome } from './schedule.ts'
-import { countsText, markOf, total } from './stage.ts'
-import { runProject } from './vitest.ts'
+import { countsText, markOf } from './stage.ts'
+import { asOneFile, runProject } from './vitest.ts'
 
 export interface LabRun {
   env?: Record<string, string>
@@ -49,7 +49,7 @@ export async function runLabFiles(
       return undefined
     }
     const seconds = (performance.now() - begun) / 1000
-    const result = { file, seconds, ...total(parts), tests: parts.flatMap(({ tests }) => tests) }
+    const result = asOneFile({ file, seconds }, parts)
     if (result.failed > 0) console.log(output)
     else onPassed?.(file)
     console.log(`${markOf(result)} ${seconds.toFixed(0).padStart(4)} s  ${file}: ${countsText(result)}`)

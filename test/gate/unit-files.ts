@@ -1,6 +1,6 @@
 import type { FileResult } from './reporter.ts'
 import { noteRepetition, type Outcome } from './schedule.ts'
-import { total } from './stage.ts'
+import { asOneFile } from './vitest.ts'
 
 /** More failed files than this are no accident. */
 const mostRepeated = 5
@@ -16,8 +16,7 @@ export async function runUnitFiles(run: (files: string[]) => Promise<FileResult[
   const outcome: Outcome = { results: results.filter((result) => !repeated.includes(result)), unstable: [], notRun: [] }
   for (const first of repeated) {
     console.log(`${first.file} runs again, alone`)
-    const parts = await run([first.file])
-    noteRepetition(outcome, first, { ...first, ...total(parts), tests: parts.flatMap(({ tests }) => tests) })
+    noteRepetition(outcome, first, asOneFile(first, await run([first.file])))
   }
   return outcome
 }

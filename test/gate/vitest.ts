@@ -30,6 +30,11 @@ export async function runProject(project: string, options: VitestOptions = {}): 
   }
 }
 
+/** Joins the results of a run of one file, so that the errors outside its tests count for it. */
+export function asOneFile({ file, seconds }: Pick<FileResult, 'file' | 'seconds'>, parts: FileResult[]): FileResult {
+  return { file, seconds, ...total(parts), tests: parts.flatMap(({ tests }) => tests) }
+}
+
 /** Counts a run with a bad exit code as failed, even if all reported tests have passed. */
 function agreed(code: number | null, results: FileResult[] | undefined): FileResult[] {
   if (results === undefined) return [strayFailures(1)]
