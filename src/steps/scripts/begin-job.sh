@@ -7,8 +7,12 @@ begin_job() {
   counted=
   systemctl reset-failed "$unit" 2>/dev/null || :
   # Without a reload, systemd could still use a deleted drop-in instead of the files that the controller checked, or miss a new unit.
-  # A unit whose file was removed and written again can also stay in the state `error`, while systemd sees no need for a reload.
-  case $(systemctl show "$unit" -p NeedDaemonReload -p LoadState 2>/dev/null) in *=yes* | *=not-found* | *=error*) systemctl daemon-reload ;; esac
+  # A unit whose file was removed and written again can also stay in a state such as `error`, while systemd sees no need for a reload.
+  case $(systemctl show "$unit" -p NeedDaemonReload -p LoadState 2>/dev/null) in
+    *=yes*) systemctl daemon-reload ;;
+    *=loaded* | '') ;;
+    *) systemctl daemon-reload ;;
+  esac
   # The descriptors 3, 8 and 9 belong to the lock, which this process must not hold.
   systemctl "$1" "$unit" </dev/null >/dev/null 2>&1 3<&- 8>&- 9>&- & waiting=$!
 }

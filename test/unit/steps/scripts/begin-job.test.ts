@@ -9,6 +9,7 @@ test.for([
   ['LoadState=loaded NeedDaemonReload=yes', 'reloaded\n'],
   ['LoadState=not-found NeedDaemonReload=no', 'reloaded\n'],
   ['LoadState=error NeedDaemonReload=no', 'reloaded\n'],
+  ['NeedDaemonReload=no LoadState=bad-setting', 'reloaded\n'],
 ])('systemd is reloaded before a start unless it has the present unit: %s', async ([shown, stdout], context) => {
   const folder = await temporaryFolder(context.onTestFinished)
   await putPrograms(folder, {
