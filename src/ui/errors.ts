@@ -1,6 +1,6 @@
 import { DeployError, DeployErrors, exitCode, specificCode, type ErrorJson, type ExitCode } from '../base/errors.ts'
 import type { Colors } from './colors.ts'
-import { clean, cleanLine, lastLines } from './text.ts'
+import { adviceLines, cleanLine, lastLines } from './text.ts'
 
 /** Formats an error for the terminal. All errors are formatted here. */
 export function wordError(error: unknown, colors: Colors): string {
@@ -38,13 +38,12 @@ const maxAnswerLines = 20
 function block(error: DeployError, hosts: string, colors: Colors): string[] {
   const mark = error.exitCode === exitCode.interrupted ? colors.yellow('◼') : colors.red('✖')
   const host = hosts === '' ? '' : `${colors.bold(hosts)}: `
-  const next = error.next.flatMap((step) => clean(step).split('\n'))
   const code = specificCode(error)
   return [
     `${mark} ${host}${cleanLine(error.message)}`,
     ...field('tried', error.tried === undefined ? [] : lastLines(error.tried, 5), colors),
     ...field('answered', error.answered === undefined ? [] : lastLines(error.answered, maxAnswerLines), colors),
-    ...field('next', next, colors),
+    ...field('next', adviceLines(error.next), colors),
     ...field('code', code === undefined ? [] : [colors.dim(`${cleanLine(code)} (docs/troubleshooting.md)`)], colors),
   ]
 }

@@ -5,7 +5,7 @@ import { diffLines, diffPrinter } from './diff.ts'
 import { asksForChanges, phraseOf } from './phrases.ts'
 import type { Renderer } from './renderer.ts'
 import { summaryLines } from './summary.ts'
-import { clean, cleanLine } from './text.ts'
+import { adviceLines, clean, cleanLine, maxRemark } from './text.ts'
 import { msLeft, sinceOf, type Since } from './time-left.ts'
 import { secondsText } from './units.ts'
 
@@ -103,7 +103,8 @@ export function plainRenderer(
       if (!isShown) return
       const phrase = phraseOf(event)
       if (phrase === undefined) return
-      print(colored(event, cleanLine(phrase), colors))
+      print(colored(event, cleanLine(phrase, maxRemark), colors))
+      if (event.type === 'warning') for (const line of adviceLines(event.next ?? [])) write(`    ${line}\n`)
       const lines =
         event.type === 'change-begin'
           ? printDiffs([event])

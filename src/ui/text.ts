@@ -31,6 +31,14 @@ export function cleanLine(text: string, max = 500): string {
   return cut(joined.trim(), max)
 }
 
+/** A warning or note must be read to its end, so only a flood from a host is cut. */
+export const maxRemark = 5000
+
+/** Advice contains commands that users paste, so its lines are never joined, wrapped or cut. */
+export function adviceLines(next: readonly string[]): string[] {
+  return next.flatMap((step) => clean(step).split('\n'))
+}
+
 /** Returns the last lines, which are usually the most useful ones of a host's output. */
 export function lastLines(text: string, count: number): string[] {
   const lines = clean(text).trimEnd().split('\n')

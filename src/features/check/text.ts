@@ -1,6 +1,6 @@
 import type { Colors } from '../../ui/colors.ts'
 import { table } from '../../ui/table.ts'
-import { cleanLine, wrap } from '../../ui/text.ts'
+import { adviceLines, cleanLine, wrap } from '../../ui/text.ts'
 import { bytesText } from '../../ui/units.ts'
 import type { CheckJson, Finding, HostCheck } from './model.ts'
 import { isComplete } from './verdict.ts'
@@ -17,7 +17,7 @@ export function checkText(result: CheckJson, { colors, columns }: { colors: Colo
   const listed = (mark: string, findings: Finding[]): string[] =>
     findings.flatMap(({ host, message, next }) => [
       marked(mark, host === null ? message : `${host}: ${message}`),
-      ...next.map((line) => `  ${colors.dim(cleanLine(line))}`),
+      ...adviceLines(next).map((line) => `  ${colors.dim(line)}`),
     ])
   const passed = isComplete(result) ? colors.green('✔') : colors.yellow('!')
   return [

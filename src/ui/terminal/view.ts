@@ -1,4 +1,4 @@
-import { pad, widthOf, wrap } from '../text.ts'
+import { adviceLines, cleanLine, maxRemark, pad, widthOf, wrap } from '../text.ts'
 import { msLeft } from '../time-left.ts'
 import { countText, amountText, durationText, secondsText } from '../units.ts'
 import type { Block, Line, Row, Remark, Progress } from './block.ts'
@@ -79,7 +79,7 @@ function fitHeight(lines: string[], height: number, draw: Draw): string[] {
   return [...kept.slice(0, 1), ...note, ...kept.slice(1)].slice(0, Math.max(1, height))
 }
 
-/** Wraps remarks instead of cutting them, because the user must read them completely. */
+/** Wraps remarks instead of cutting them, because the user must read them completely. Only the live view wraps their advice too. */
 function remarkRows({ kind, text, next }: Remark, indent: number, draw: Draw): string[] {
   const signs: Record<Remark['kind'], Piece> = {
     warning: { text: '⚠', style: 'yellow' },
@@ -87,9 +87,10 @@ function remarkRows({ kind, text, next }: Remark, indent: number, draw: Draw): s
     pause: { text: '◼', style: 'yellow' },
   }
   const room = draw.width - indent * 2 - 2
-  return [text, ...next]
-    .flatMap((part) => wrap(piece(part).text, room))
+  const rows = [text, ...(draw.isLast ? [] : next)]
+    .flatMap((part) => wrap(cleanLine(part, maxRemark), room))
     .map((part, index) => row(indent, [index === 0 ? signs[kind] : { text: ' ' }, piece(part)], undefined, draw))
+  return [...rows, ...adviceLines(draw.isLast ? next : []).map((line) => `${'  '.repeat(indent + 1)}${line}`)]
 }
 
 function progressPieces({ progress, outcome }: Line | Row, draw: Draw): Piece[] {

@@ -4,7 +4,7 @@ export function stableText(words: string): string {
 }
 
 const replacements: [RegExp, string][] = [
-  [/^warning: .* is in memory \(tmpfs\).*\n+/gm, ''],
+  [/^warning: .* is in memory \(tmpfs\).*\n( {4}.*\n)*\n*/gm, ''],
   [/[^\s'"(]*\/etcd-deploy-test-\w+/g, '/home/ana/etcd'],
   [/[^\s'"(]*\/etcd-deploy-lab\/state(-\d)?\//g, '/home/ana/.ssh/'],
   [/[^\s'"(]*\/etcd-deploy-lab\/releases/g, '/home/ana/releases'],

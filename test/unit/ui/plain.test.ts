@@ -50,7 +50,17 @@ test('every event is one line with its time', () => {
     '2026-03-01T12:00:00Z node1: write unit (differs), takes node1 down temporarily',
     '2026-03-01T12:00:00Z node1: write unit: failed after 1.2 s: disk full',
     '2026-03-01T12:00:00Z read 1 host, not reached: node2',
-    '2026-03-01T12:00:00Z warning: node1: clock is ahead. Start chrony.',
+    '2026-03-01T12:00:00Z warning: node1: clock is ahead',
+    '    Start chrony.',
+  ])
+})
+
+test('a warning keeps its end, and its commands can be pasted', () => {
+  const message = `${'long '.repeat(200)}end`
+  const next = ['as root:', `  test -e /${'a'.repeat(600)} &&`, '    rm /b']
+  expect(play([{ type: 'warning', message, next }])).toEqual([
+    `2026-03-01T12:00:00Z warning: ${message}`,
+    ...next.map((line) => `    ${line}`),
   ])
 })
 

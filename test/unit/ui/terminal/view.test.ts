@@ -111,6 +111,12 @@ describe('outside of stages', () => {
       '  Start chrony.',
     ])
   })
+
+  test('the commands of a warning are not wrapped in the end, so that they can be pasted', () => {
+    const next = [`test -e ${'/a '.repeat(200)}&&`, '  rm /b']
+    at(0, { type: 'warning', message: 'not cleaned up', next })
+    expect(seen({ isLast: true })).toEqual(['⚠ not cleaned up', ...next.map((line) => `  ${line}`)])
+  })
 })
 
 describe('in a stage', () => {
