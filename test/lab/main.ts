@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
+import { folders } from './folders.ts'
 import { isHostName, labDown, labHost, labReset, labStatus, labUp, labWipe, nodes } from './lab.ts'
 import { LabError } from './process.ts'
 import { prepareReleases } from './releases/prepare.ts'
@@ -20,7 +21,7 @@ const usage = `npm run lab -- COMMAND
   ssh [USER@]NODE [CMD...]     log in as deploy (default), root or ops
   releases                     download or build the etcd releases for the tests
   serve                        serve them on http://127.0.0.1:${releasePort} until Ctrl-C
-The key, known_hosts and the password of ops are in test/lab/.state/`
+The key, known_hosts and the password of ops are in ${folders.state}`
 
 const commands: Record<string, (args: string[]) => Promise<void>> = {
   up: async (args) => {

@@ -9,6 +9,7 @@ import { isHealthy, memberList } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { checkQuorumToReplace, withoutList } from '../../preflight/quorum/members.ts'
+import { unreachableProblems } from '../../preflight/unreachable.ts'
 import { nodeProblems } from '../../preflight/membership.ts'
 import { checkMoves, editMoves, refuseUnsayable, takeMovesBack } from '../addresses/api.ts'
 import { memberNamed } from './removed-member.ts'
@@ -134,12 +135,21 @@ async function problemsOf(
   const refused = await firstProblems([
     () => checkQuorumToReplace(cluster, name, observed),
     () => checkMoves(cluster, moves, observed),
+    () => checkOwnSshAddress(nodeNamed(cluster, name), moves, observed),
   ])
   if (refused.length > 0) return refused
   if (moves.length > 0) await refuseUnsayable(cluster, moves)
   const among = amongMembers({ ...session, cluster: moved(cluster, moves) }, name, observed)
   await refuseEarly(among, undefined, { joins: name, operation: suspended?.name ?? operationName })
   return []
+}
+
+/** `--with` does not change an SSH address that differs from the member's, so that may still lead to the dead host. */
+function checkOwnSshAddress(node: Node, [move]: readonly Move[], observed: ObservedState): Problem[] {
+  if (move === undefined || placeAfter(node.ssh, move).host !== node.ssh.host) return []
+  if (sameEndpoints(move.from, move.to)) return []
+  const also = [`if this is the old host: set ssh.host and ssh.port of ${node.name} in the inventory to the new one`]
+  return unreachableProblems(node, observed, { forming: false, also })
 }
 
 /** Returns the move to the address of `--with`. Without that option, the member keeps its address. */

@@ -3,7 +3,7 @@ import type { Colors } from '../../../ui/colors.ts'
 import { hashesText } from '../../../observe/integrity/hashes-text.ts'
 import { headline } from './status-headline.ts'
 import { statusTable, type Shown } from './status-table.ts'
-import { cleanLine } from '../../../ui/text.ts'
+import { adviceLines, cleanLine } from '../../../ui/text.ts'
 import { bytesText, countText } from '../../../ui/units.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
@@ -73,15 +73,16 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
           : ''
     return markedLine('✖', from, `does not reach the peer port of ${to}${other}`, colors)
   })
-  return [...alarmLines(null, ofNoMember), ...lines, ...links, ...lostQuorumLines(status, colors)]
+  return [...alarmLines(null, ofNoMember), ...lines, ...links, ...lostHostLines(status, colors)]
 }
 
 /** The advice for each host assumes that it comes back. */
-function lostQuorumLines({ quorum, members }: ClusterStatus, colors: Colors): string[] {
+function lostHostLines({ quorum, members }: ClusterStatus, colors: Colors): string[] {
   const has = (wanted: MemberStatus['health']): boolean => members.some(({ health }) => health === wanted)
-  if (quorum.survives >= 0 || !has('unreachable') || !has('unhealthy')) return []
-  const message = 'if the unreachable hosts do not come back, follow "Quorum is lost" in docs/emergencies.md'
-  return [markedLine('!', null, message, colors)]
+  const hasQuorum = quorum.survives >= 0
+  if (!has('unreachable') || !(hasQuorum || has('unhealthy'))) return []
+  const guide = hasQuorum ? '"A member is down" in docs/emergencies.md' : '"Quorum is lost" in docs/emergencies.md'
+  return [markedLine('!', null, `if the unreachable hosts do not come back, follow ${guide}`, colors)]
 }
 
 function integrityLines({ integrity }: ClusterStatus, colors: Colors): string[] {
@@ -93,7 +94,7 @@ function integrityLines({ integrity }: ClusterStatus, colors: Colors): string[] 
 }
 
 function steps(next: readonly string[]): string[] {
-  return next.map((step, index) => `    ${index + 1}. ${cleanLine(step)}`)
+  return next.map((step, index) => `    ${index + 1}. ${cleanLine(step, Infinity)}`)
 }
 
 function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): string {
@@ -130,7 +131,7 @@ function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Color
   return [
     ...refused.flatMap(({ host, message, next }) => [
       markedLine('±', host, `${message} (up refuses)`, colors),
-      ...next.map((step) => `    ${cleanLine(step)}`),
+      ...adviceLines(next).map((line) => `    ${line}`),
     ]),
     ...(changes.length === 0 ? [] : [markedLine('±', null, drifted, colors)]),
     ...(deployed ? [...alike.values()] : []).flatMap((same) => {
@@ -146,7 +147,7 @@ function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Color
 function warningLines({ warnings }: ClusterStatus, colors: Colors): string[] {
   return warnings.flatMap(({ host, message, next, isError }) => [
     markedLine(isError === true ? '✖' : '!', host, message, colors),
-    ...next.map((step) => `    ${cleanLine(step)}`),
+    ...adviceLines(next).map((line) => `    ${line}`),
   ])
 }
 

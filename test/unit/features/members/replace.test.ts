@@ -72,6 +72,15 @@ test('refuses an unreachable new host before it writes anything', async () => {
   expect(existsSync(recordFile())).toBe(false)
 })
 
+test('says that an SSH address of its own may still lead to the old host', async () => {
+  file = join(folder, 'forwarded.ts')
+  writeFileSync(file, inventory.replace("'10.0.0.3'", "'10.0.0.3', ssh: { host: '127.0.0.1', port: 2203 }"))
+  fake.hosts.get('node3')!.answers = false
+  expect(await replace('node3', { with: '10.0.0.9' })).toBe(1)
+  expect(stdout).toContain('set ssh.host and ssh.port of node3')
+  expect(fake.done).toEqual([])
+})
+
 test('refuses the host of another member or cluster before it writes anything', async () => {
   expect(await replace('node3', { with: '10.0.0.2' })).toBe(3)
   expect(stdout).toContain('10.0.0.2 port 2380 belongs to node2')

@@ -43,6 +43,7 @@ test('an unreachable host is shown with the reason and numbered next steps', () 
   expect(text({ ...well, members: [away, ...others] })).toContain(
     `✖ ${first.name}: unreachable: no answer\n    1. is it up?\n    2. is sshd?\n`.trimEnd(),
   )
+  expect(text({ ...well, members: [away, ...others] })).toContain('"A member is down" in docs/emergencies.md')
 })
 
 describe('the headline of a cluster with problems contains the reason', () => {
