@@ -79,12 +79,17 @@ function situationsOf({ only, rttMs, peers }: Options): Situation[] {
   return [...(wanted.length === 0 ? [] : plain), ...only.flatMap((part) => others[part] ?? [])]
 }
 
-/** The time through the VPN is that of its link, which does not vary. */
+/** A round takes minutes. The time through the VPN is that of its link, which does not vary. */
 function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] {
   const wanted = largeWorks.filter((work) => only.includes(work))
   if (wanted.length === 0) return []
   return links.flatMap((link) =>
-    megabytes.map((size) => ({ megabytes: size, link, works: wanted, rounds: link === 'vpn' ? 1 : rounds })),
+    megabytes.map((size) => ({
+      megabytes: size,
+      link,
+      works: wanted,
+      rounds: link === 'vpn' ? 1 : Math.min(rounds, 3),
+    })),
   )
 }
 

@@ -35,7 +35,8 @@ export interface Options {
 export const usage = `npm run bench -- [--rounds 5] [--only ${parts.join()}] [--rtt 0,100] [--peers ${peers.join()}]
   [--mb 100,1000] [--links ${linkNames.join()}] [--publish]
 Without options all but thin and mitogen run, and the results are also written to docs/speed.md and bench/.
---mb and --links are for ${largeWorks.join()}. With --publish, the rows of these replace their earlier results there.`
+--mb and --links are for ${largeWorks.join()}, which get at most three rounds.
+With --publish, the rows of these replace their earlier results there.`
 
 export function benchOptions(args: string[]): Options {
   const { values } = parseArgs({
