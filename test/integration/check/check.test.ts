@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { expectDone } from '../support/run-events.ts'
@@ -83,8 +84,19 @@ describe('check --load', { timeout: 300_000 }, () => {
     await expect.poll(hasOtherKeys, { ...soon, timeout: 30_000 }).toBe(false)
   })
 
-  test('measures the members under load, deletes its keys and compacts', async () => {
-    const { load, hosts: measured } = await check(site, '--load', 's', '--yes')
+  test('measures the members under load, deletes its keys, saves the journal and compacts', async () => {
+    site.edit({ backup: { every: '6h', journal: '1h' } })
+    await expectDone(site.run('up'))
+    await expectDone(site.run('backup now'))
+    // The load never comes from the last node.
+    await hostOutput(
+      'node3',
+      `cd /run/systemd/system && mkdir etcd-backup-journal.service.d && cd etcd-backup-journal.service.d
+       printf '[Service]\\nExecStartPre=/bin/false\\n' >fail.conf; systemctl daemon-reload`,
+    )
+
+    const { load, hosts: measured, stderr } = await check(site, '--load', 's', '--yes')
+    expect(stderr).toMatch(/node3.*its journal has failed/)
     expect(load?.lines).toContainEqual(expect.stringContaining('Throughput'))
     expect(measured.map(({ disk }) => disk?.source)).toEqual(['member', 'member', 'member'])
     expect(await hasOtherKeys()).toBe(false)
@@ -92,6 +104,8 @@ describe('check --load', { timeout: 300_000 }, () => {
     expect(await hostOutput('node1', `etcdctl get kept --rev ${status.header.revision - 1} 2>&1 || :`)).toContain(
       'has been compacted',
     )
+    const { journal } = JSON.parse((await site.run('status')).stdout) as ClusterStatus
+    expect(journal).toMatchObject({ revision: status.header.revision, gap: null })
     // The refusal relies on this estimate.
     expect(status.dbSize).toBeLessThan(150 * 60 * 3000)
   })
