@@ -94,7 +94,8 @@ const whys = {
   Here the controller and the hosts share their cores, so the transfer waits for the processor, and a second SSH channel gains little.`,
   noop: `**Nothing to change**: it is compared with a mere SSH login. etcd-deploy first starts Node.js and loads the inventory, which is a program;
   after the login it reads each host with one script. The table of an \`up\` that has nothing to change shows both times. In
-  \`node --cpu-prof\`, no function has more than 4% of the controller's time: most of it is code that runs for the first time.`,
+  \`node --cpu-prof\`, loading the modules takes about a sixth of the controller's time, and garbage collection 4%. No other function has
+  more than 2%: most of it is code that runs for the first time.`,
   status: `**Status**: in addition to what an \`up\` reads, it shakes hands with the client and peer port of each member.`,
   rotate: `**New certificates**: etcd-deploy tries the new certificate on one member first, and then proves with handshakes that each member uses its
   new one and accepts those of all others.`,

@@ -24,6 +24,8 @@ export function msLeft({ done, total, sinceMs, sinceDone }: Since & Amount, nowM
   const elapsedMs = nowMs - sinceMs
   // The speed in the first half second is not reliable.
   if (done === undefined || total === undefined || elapsedMs < 500 || done <= sinceDone) return undefined
+  // Work may begin with a few bytes and a pause, which would predict hours.
+  if (done - sinceDone < total / 1000 && elapsedMs < 30_000) return undefined
   const left = ((total - done) / (done - sinceDone)) * elapsedMs
   return left < 1000 ? undefined : left
 }
