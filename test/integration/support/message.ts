@@ -6,6 +6,7 @@ import { DeployError, DeployErrors, type ErrorJson } from '../../../src/base/err
 import { noColors } from '../../../src/ui/colors.ts'
 import { wordError } from '../../../src/ui/errors.ts'
 import { phraseOf } from '../../../src/ui/phrases.ts'
+import { adviceLines } from '../../../src/ui/text.ts'
 import type { Fault } from './faults.ts'
 import { stableText } from './stable-text.ts'
 
@@ -14,7 +15,9 @@ export function message(fault: Fault, { code, events }: { code: number | null; e
   const errors = events.flatMap((event) => (event.type === 'error' ? [errorOf(event.error)] : []))
   const problems = errors.flatMap((error) => (error instanceof DeployErrors ? error.problems : [error]))
   for (const problem of problems) expect(problem.next, `${fault}: ${problem.message}`).not.toEqual([])
-  const warnings = events.flatMap((event) => (event.type === 'warning' ? (phraseOf(event) ?? []) : []))
+  const warnings = events.flatMap((event) =>
+    event.type === 'warning' ? [phraseOf(event), ...adviceLines(event.next ?? [])].join('\n    ') : [],
+  )
   const words = [...warnings, ...errors.map((error) => wordError(error, noColors))].join('\n\n')
   expect(words, fault).not.toBe('')
   const folder = process.env['MESSAGES']
