@@ -8,6 +8,7 @@ import { Keeper, warnOfObstacle } from './keeper.ts'
 import { ifUpToDate } from './optimistic.ts'
 import { appliedText, otherInventory, reportOther } from './other-inventory.ts'
 import { fetchNewer, partsOf, type Parts } from './parts.ts'
+import { hostsHolding } from '../sync/survey.ts'
 
 type Work = (session: Session) => Promise<ExitCode>
 
@@ -127,7 +128,7 @@ async function reportLeftovers(keeper: Keeper, parts: Parts, command: string): P
   await warnOfOtherInventory(keeper, parts, command)
   if (isApplying || !frequent.has(command) || local.isInUse()) return
   const position = local.position()
-  const lacking = [...replica.held].flatMap(([host, id]) => (id === position.base?.id ? [] : [host]))
+  const lacking = hostsHolding(replica.held, (id) => id !== position.base?.id)
   const next = ['to store it: etcd-deploy up']
   if (replica.hasUnstored())
     session.emit({ type: 'warning', message: 'pki/ has changes that are not in the shared state', next })

@@ -2,7 +2,7 @@ import { refusedError, type DeployError } from '../../../base/errors.ts'
 import type { Files } from '../files.ts'
 import type { Manifest } from '../format/stored.ts'
 import { entryText, includes, shortId, type Lineage } from '../history.ts'
-import type { Holdings } from './survey.ts'
+import { hostsHolding, type Holdings } from './survey.ts'
 
 /** One of the states that were made without knowing each other. */
 export interface Branch {
@@ -35,7 +35,7 @@ export function forkLines(branches: readonly Branch[], held: Holdings): string[]
     common === undefined ? 'no state in common' : `in common: ${entryText(common)}`,
     ...branches.flatMap(({ name, state, hasUnstored }) => {
       const own = entriesOf(state).filter(({ id }) => !isCommon(id))
-      const hosts = [...held].flatMap(([host, id]) => (own.some((entry) => entry.id === id) ? [host] : []))
+      const hosts = hostsHolding(held, (id) => own.some((entry) => entry.id === id))
       const places = [...(name === 'local' ? ['this controller'] : []), ...hosts].join(', ')
       const lines = [
         ...(own.length > shown ? [`${own.length - shown} earlier states`] : []),

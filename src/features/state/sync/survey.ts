@@ -7,6 +7,11 @@ import { includes, type Lineage } from '../history.ts'
 /** The ID of the state on each host that has answered. Undefined if it has none. */
 export type Holdings = Map<string, string | undefined>
 
+/** Sorted, because `held` has the order in which the hosts happened to answer. */
+export function hostsHolding(held: Holdings, isMeant: (id: string | undefined) => boolean): string[] {
+  return [...held].flatMap(([host, id]) => (isMeant(id) ? [host] : [])).toSorted()
+}
+
 /** The files on the hosts. */
 export interface Shelves {
   download(host: string): Promise<Buffer>
@@ -50,7 +55,7 @@ export async function survey(
     else unreadable.set(digestOf(sealed), state === 'locked' ? state : 'damaged')
   }
   const hostsWith = (verdict: 'locked' | 'damaged'): string[] =>
-    [...held].flatMap(([host, id]) => (!isKnown(id) && unreadable.get(id) === verdict ? [host] : []))
+    hostsHolding(held, (id) => !isKnown(id) && unreadable.get(id) === verdict)
   return { opened, locked: hostsWith('locked'), damaged: hostsWith('damaged') }
 }
 
