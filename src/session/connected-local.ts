@@ -1,5 +1,6 @@
 import type { ExitCode } from '../base/errors.ts'
 import type { Emit } from '../engine/events.ts'
+import { adviceOf } from '../ui/phrases.ts'
 import { closeAll, connectToAll } from './connect.ts'
 import type { LocalSession } from './local-session.ts'
 import type { CommonOptions } from './options.ts'
@@ -30,6 +31,7 @@ export async function fetchFirst(
   const { signal } = new AbortController()
   const emit: Emit = (event) => {
     if (event.type === 'note' || event.type === 'warning') local.printNote(event.message)
+    for (const line of adviceOf(event)) process.stderr.write(`${line}\n`)
   }
   const connections = await connectToAll(local.cluster, undefined, { ...local, command, options, emit, signal })
   try {

@@ -3,7 +3,7 @@ import type { Cluster, RevealSecret } from '../inventory/model.ts'
 import type { PkiStore } from '../pki/store.ts'
 import { createAsk, type AskPerson } from '../ui/ask.ts'
 import { colorsOf, type Colors } from '../ui/colors.ts'
-import { cleanLine } from '../ui/text.ts'
+import { remarkLine } from '../ui/text.ts'
 import { givenFlags, type CommonOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
 import { toExitCode } from './print-error.ts'
@@ -42,7 +42,7 @@ export function withLocalSession(
     const { signal } = new AbortController()
     const ask = createAsk({ given: givenFlags(options), signal, aside: (question) => question() })
     const reveal = secretReader(ask)
-    const printNote = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
+    const printNote = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
     const { cluster, state } = await loadCluster(options.inventory, reveal, { connects: false })
     if (cluster.state !== undefined && changes !== undefined && changesIf?.(cluster, await state.openPki()) !== false)
       return (await import('./connected-local.ts')).changingSharedState({ colors }, changes, options, work)

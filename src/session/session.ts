@@ -181,13 +181,14 @@ function summaryOf(
   connections: ReadonlyMap<string, Connection>,
   { changed, restarted, ...rest }: RunProgress,
 ): RunSummary {
+  const names = [...connections.keys()]
   const absent = unreachable(connections)
   const hosts = [...connections.values()].flatMap((each) => (each.kind === 'connected' ? [each.host] : []))
   return {
     durationMs: Math.round(performance.now() - begunMs),
-    changed: [...changed],
+    changed: [...changed].toSorted((one, other) => names.indexOf(one) - names.indexOf(other)),
     restarted: [...restarted],
-    unchanged: [...connections.keys()].filter((name) => !changed.has(name) && !absent.includes(name)),
+    unchanged: names.filter((name) => !changed.has(name) && !absent.includes(name)),
     unreachable: absent,
     ...rest,
     commands: Object.fromEntries(hosts.map(({ name, cost }) => [name, cost.commands])),

@@ -1,4 +1,5 @@
 import type { RunEvent } from '../engine/events.ts'
+import { adviceLines } from './text.ts'
 import { amountText, countText, durationText } from './units.ts'
 
 /** Whether a command can change something. All others end with their own output instead of a summary. */
@@ -82,4 +83,9 @@ function observed(hosts: { host: string; reached: boolean }[]): string {
 
 function ended({ outcome, durationMs }: { outcome: 'done' | 'failed'; durationMs: number }): string {
   return outcome === 'done' ? `done in ${durationText(durationMs)}` : `failed after ${durationText(durationMs)}`
+}
+
+/** The lines below the phrase of a warning. */
+export function adviceOf(event: RunEvent): string[] {
+  return event.type === 'warning' ? adviceLines(event.next ?? []).map((line) => `    ${line}`) : []
 }

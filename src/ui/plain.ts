@@ -2,10 +2,10 @@ import type { RunEvent } from '../engine/events.ts'
 import { brief } from './brief.ts'
 import type { Colors } from './colors.ts'
 import { diffLines, diffPrinter } from './diff.ts'
-import { asksForChanges, phraseOf } from './phrases.ts'
+import { adviceOf, asksForChanges, phraseOf } from './phrases.ts'
 import type { Renderer } from './renderer.ts'
 import { summaryLines } from './summary.ts'
-import { adviceLines, clean, cleanLine, maxRemark } from './text.ts'
+import { clean, cleanLine, remarkLine } from './text.ts'
 import { msLeft, sinceOf, type Since } from './time-left.ts'
 import { secondsText } from './units.ts'
 
@@ -103,8 +103,8 @@ export function plainRenderer(
       if (!isShown) return
       const phrase = phraseOf(event)
       if (phrase === undefined) return
-      print(colored(event, cleanLine(phrase, maxRemark), colors))
-      if (event.type === 'warning') for (const line of adviceLines(event.next ?? [])) write(`    ${line}\n`)
+      print(colored(event, remarkLine(phrase), colors))
+      for (const line of adviceOf(event)) write(`${line}\n`)
       const lines =
         event.type === 'change-begin'
           ? printDiffs([event])

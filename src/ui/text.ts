@@ -32,7 +32,9 @@ export function cleanLine(text: string, max = 500): string {
 }
 
 /** A warning or note must be read to its end, so only a flood from a host is cut. */
-export const maxRemark = 5000
+export function remarkLine(text: string): string {
+  return cleanLine(text, 5000)
+}
 
 /** Advice contains commands that users paste, so its lines are never joined, wrapped or cut. */
 export function adviceLines(next: readonly string[]): string[] {

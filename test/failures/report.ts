@@ -1,5 +1,5 @@
 import type { RunEvent } from '../../src/engine/events.ts'
-import { phraseOf } from '../../src/ui/phrases.ts'
+import { adviceOf, phraseOf } from '../../src/ui/phrases.ts'
 import { clean, cut } from '../../src/ui/text.ts'
 import { eventOnLine } from '../instruments/kill-events.ts'
 import type { RecentRun } from '../instruments/recent-runs.ts'
@@ -56,7 +56,8 @@ function outputLine(line: string): string[] {
   const event = eventOnLine(line)
   if (event === undefined) return [line]
   if (isFrequent(event)) return []
-  return (event.type === 'error' ? problemText({ events: [event] }) : (phraseOf(event) ?? line)).split('\n')
+  const text = event.type === 'error' ? problemText({ events: [event] }) : (phraseOf(event) ?? line)
+  return [...text.split('\n'), ...adviceOf(event)]
 }
 
 function isFrequent({ type }: RunEvent): boolean {

@@ -9,7 +9,7 @@ import { givenFlags } from '../../session/options.ts'
 import { toExitCode } from '../../session/print-error.ts'
 import { secretReader } from '../../session/secrets.ts'
 import { createAsk } from '../../ui/ask.ts'
-import { cleanLine } from '../../ui/text.ts'
+import { remarkLine } from '../../ui/text.ts'
 import { offeredState, stateAdvice } from '../../session/inventory/offer-state.ts'
 import { binariesOf, withBinaries } from './inventory/binaries-option.ts'
 import { compareSurvey } from './differences/differences.ts'
@@ -43,7 +43,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
     const stopListening = onInterrupt(interruption)
     const { signal } = interruption
     const ask = createAsk({ given: givenFlags(options), signal, aside: (work) => work() })
-    const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${cleanLine(line)}\n`)
+    const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${remarkLine(line)}\n`)
     const ssh = await sshOf(addresses, options, file)
     const binaries = await binariesOf(options.binaries, file)
     const reveal = secretReader(ask)

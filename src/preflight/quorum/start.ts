@@ -20,11 +20,11 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
     answered: `${all.length} voters, quorum ${needed}, running ${running.length}, to be started ${started.length}${others}`,
     next: [
       `run at least ${needed} members together: etcd-deploy start, or --on with more nodes`,
-      ...(absent.length === 0
+      ...(absent.length === 0 ? [] : ['repair the hosts that cannot be reached']),
+      ...(absent.length === 0 || started.length === 0
         ? []
         : [
-            'repair the hosts that cannot be reached',
-            `or, if the members on those hosts are healthy: etcd-deploy exec --sudo --on ${[...targets].join(',')} -- systemctl start --no-block ${cluster.service.name}`,
+            `or, if the members on those hosts are healthy: etcd-deploy exec --sudo --on ${started.map(({ name }) => name).join(',')} -- systemctl start --no-block ${cluster.service.name}`,
           ]),
     ],
   })

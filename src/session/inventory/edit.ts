@@ -66,7 +66,8 @@ export async function changeInventoryFile(
     emit({ type: 'warning', message: `${file} was not edited: ${edited.why}`, next: [...change.toMake] })
     return { kind: 'computed' }
   }
-  emit({ type: 'note', message: `edit ${file}`, diff: unifiedDiff(file, decodeText(before, path), edited.text) })
+  const message = change.isConfirmed === true ? `edit ${file}` : `proposed edit of ${file}`
+  emit({ type: 'note', message, diff: unifiedDiff(file, decodeText(before, path), edited.text) })
   if (change.isConfirmed !== true && !(await ask.confirm(`Edit ${file} as shown?`, '--yes'))) throw notConfirmed()
   await change.beforeWriting?.(replacedLines(decodeText(before, path), edited.text))
   if (!readFileSync(path).equals(before))

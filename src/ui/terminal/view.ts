@@ -1,4 +1,4 @@
-import { adviceLines, cleanLine, maxRemark, pad, widthOf, wrap } from '../text.ts'
+import { adviceLines, pad, remarkLine, widthOf, wrap } from '../text.ts'
 import { msLeft } from '../time-left.ts'
 import { countText, amountText, durationText, secondsText } from '../units.ts'
 import type { Block, Line, Row, Remark, Progress } from './block.ts'
@@ -80,17 +80,25 @@ function fitHeight(lines: string[], height: number, draw: Draw): string[] {
 }
 
 /** Wraps remarks instead of cutting them, because the user must read them completely. Only the live view wraps their advice too. */
-function remarkRows({ kind, text, next }: Remark, indent: number, draw: Draw): string[] {
+function remarkRows(remark: Remark, indent: number, draw: Draw): string[] {
   const signs: Record<Remark['kind'], Piece> = {
     warning: { text: '⚠', style: 'yellow' },
     note: { text: '·', style: 'dim' },
     pause: { text: '◼', style: 'yellow' },
   }
   const room = draw.width - indent * 2 - 2
+  const { kind, text, next } = widthOf(remark.text) > room ? withCommandApart(remark) : remark
   const rows = [text, ...(draw.isLast ? [] : next)]
-    .flatMap((part) => wrap(cleanLine(part, maxRemark), room))
+    .flatMap((part) => wrap(remarkLine(part), room))
     .map((part, index) => row(indent, [index === 0 ? signs[kind] : { text: ' ' }, piece(part)], undefined, draw))
   return [...rows, ...adviceLines(draw.isLast ? next : []).map((line) => `${'  '.repeat(indent + 1)}${line}`)]
+}
+
+/** A command at the end of a remark counts as advice, as a wrapped command cannot be pasted. */
+function withCommandApart(remark: Remark): Remark {
+  const colon = remark.text.lastIndexOf(': etcd-deploy ')
+  if (colon === -1) return remark
+  return { ...remark, text: remark.text.slice(0, colon + 1), next: [remark.text.slice(colon + 2), ...remark.next] }
 }
 
 function progressPieces({ progress, outcome }: Line | Row, draw: Draw): Piece[] {

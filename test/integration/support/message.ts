@@ -5,8 +5,7 @@ import type { RunEvent } from '../../../src/engine/events.ts'
 import { DeployError, DeployErrors, type ErrorJson } from '../../../src/base/errors.ts'
 import { noColors } from '../../../src/ui/colors.ts'
 import { wordError } from '../../../src/ui/errors.ts'
-import { phraseOf } from '../../../src/ui/phrases.ts'
-import { adviceLines } from '../../../src/ui/text.ts'
+import { adviceOf, phraseOf } from '../../../src/ui/phrases.ts'
 import type { Fault } from './faults.ts'
 import { stableText } from './stable-text.ts'
 
@@ -16,7 +15,7 @@ export function message(fault: Fault, { code, events }: { code: number | null; e
   const problems = errors.flatMap((error) => (error instanceof DeployErrors ? error.problems : [error]))
   for (const problem of problems) expect(problem.next, `${fault}: ${problem.message}`).not.toEqual([])
   const warnings = events.flatMap((event) =>
-    event.type === 'warning' ? [phraseOf(event), ...adviceLines(event.next ?? [])].join('\n    ') : [],
+    event.type === 'warning' ? [phraseOf(event), ...adviceOf(event)].join('\n') : [],
   )
   const words = [...warnings, ...errors.map((error) => wordError(error, noColors))].join('\n\n')
   expect(words, fault).not.toBe('')

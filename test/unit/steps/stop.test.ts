@@ -164,6 +164,14 @@ describe('start', () => {
       /to be started 1 \(not reached: node2, node3\)$/,
     )
   })
+
+  test('suggests a start by hand only on hosts that answer', () => {
+    const lost = { hosts: new Map([...none.hosts, ['node2', away] as const, ['node3', away] as const]) }
+    const advice = (targets: ReadonlySet<string>): string | undefined =>
+      errorsOf(checkStartQuorum(of, lost, targets))[0]?.next.at(-1)
+    expect(advice(all)).toContain('exec --sudo --on node1 -- systemctl start')
+    expect(advice(new Set(['node2']))).toBe('repair the hosts that cannot be reached')
+  })
 })
 
 test.skipIf(process.platform !== 'linux')(

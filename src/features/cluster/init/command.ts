@@ -6,7 +6,7 @@ import { examineInventory, refusal } from '../../../inventory/resolve.ts'
 import { sourceText } from '../../../inventory/source/print.ts'
 import { createInventory, newInventoryPath } from '../../../session/inventory/create.ts'
 import { createAsk } from '../../../ui/ask.ts'
-import { cleanLine } from '../../../ui/text.ts'
+import { remarkLine } from '../../../ui/text.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { answersOf, type InitOptions, type Raw } from '../../../session/inventory/answers.ts'
 import { onInterrupt } from '../../../session/interrupt.ts'
@@ -27,7 +27,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
     const stopListening = onInterrupt(interruption)
     const { signal } = interruption
     const ask = createAsk({ given: givenFlags(options), signal, aside: (work) => work() })
-    const print = (line: string): void => void process.stderr.write(`${cleanLine(line)}\n`)
+    const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
     const isAttended = process.stdin.isTTY && process.stderr.isTTY
     const examined = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
     const answered = await answersOf(options, {

@@ -5,7 +5,7 @@ import type { CommonOptions } from '../../../session/options.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { colorsOf } from '../../../ui/colors.ts'
 import { inventoryJson, inventoryText } from './text.ts'
-import { cleanLine } from '../../../ui/text.ts'
+import { remarkLine } from '../../../ui/text.ts'
 
 /** Prints the effective inventory, without connecting to hosts or reading secrets. */
 export function inventory(options: CommonOptions): Promise<ExitCode> {
@@ -20,7 +20,7 @@ export function inventory(options: CommonOptions): Promise<ExitCode> {
     const colors = await colorsOf('stdout')
     const nodes = cluster.nodes.map(({ name }) => name)
     stdout.write(`${inventoryText({ ...cluster, nodes }, all, { colors, columns: stdout.columns ?? Infinity })}\n`)
-    for (const warning of cluster.warnings) stderr.write(`! ${cleanLine(warning)}\n`)
+    for (const warning of cluster.warnings) stderr.write(`! ${remarkLine(warning)}\n`)
     return exitCode.done
   })
 }

@@ -73,7 +73,10 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
           : ''
     return markedLine('✖', from, `does not reach the peer port of ${to}${other}`, colors)
   })
-  return [...alarmLines(null, ofNoMember), ...lines, ...links, ...lostHostLines(status, colors)]
+  const found = [...alarmLines(null, ofNoMember), ...lines, ...links]
+  const guide = lostHostLines(status, colors)
+  // Without quorum the cluster is down, so the way out comes first.
+  return status.quorum.survives < 0 ? [...guide, ...found] : [...found, ...guide]
 }
 
 /** The advice for each host assumes that it comes back. */
@@ -94,7 +97,9 @@ function integrityLines({ integrity }: ClusterStatus, colors: Colors): string[] 
 }
 
 function steps(next: readonly string[]): string[] {
-  return next.map((step, index) => `    ${index + 1}. ${cleanLine(step, Infinity)}`)
+  return next.flatMap((step, index) =>
+    adviceLines([step]).map((line, row) => `    ${row === 0 ? `${index + 1}.` : '  '} ${line}`),
+  )
 }
 
 function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): string {

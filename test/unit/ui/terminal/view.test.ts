@@ -117,6 +117,12 @@ describe('outside of stages', () => {
     at(0, { type: 'warning', message: 'not cleaned up', next })
     expect(seen({ isLast: true })).toEqual(['⚠ not cleaned up', ...next.map((line) => `  ${line}`)])
   })
+
+  test('a command at the end of a long note gets a line of its own', () => {
+    const command = `etcd-deploy snapshot restore --replace /${'a'.repeat(80)}.db`
+    at(0, { type: 'note', message: 'apply it: etcd-deploy up' }, { type: 'note', message: `to undo it: ${command}` })
+    expect(seen({ isLast: true })).toEqual(['· apply it: etcd-deploy up', '· to undo it:', `  ${command}`])
+  })
 })
 
 describe('in a stage', () => {

@@ -46,6 +46,16 @@ test('an unreachable host is shown with the reason and numbered next steps', () 
   expect(text({ ...well, members: [away, ...others] })).toContain('"A member is down" in docs/emergencies.md')
 })
 
+test('without quorum, the emergency page is named above the problems of the hosts', () => {
+  const quorum = { voters: 3, healthy: 0, needed: 2, survives: -2 }
+  const members = well.members.map((member, index) => ({
+    ...member,
+    health: index === 0 ? ('unhealthy' as const) : ('unreachable' as const),
+    trouble: 'no answer',
+  }))
+  expect(text({ ...well, quorum, members, exitCode: 1 })).toMatch(/"Quorum is lost".*\n✖ \w+: unhealthy: no answer/)
+})
+
 describe('the headline of a cluster with problems contains the reason', () => {
   const [first, ...others] = well.members
   if (first === undefined) throw new Error('no member')
