@@ -1,10 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { hideHosts } from '../support/lost-hosts.ts'
 import { newSite, tarballOf, type Site } from '../support/site.ts'
 import { isReleaseRun } from '../support/tier.ts'
+import { untilHealthy } from '../support/until-healthy.ts'
 import { auth, expectNoLoans, firstPassword, runWith } from './passwords.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -42,8 +42,9 @@ describe('a cluster whose hosts alone know the password of root', { timeout: 600
     const lost: NodeName[] = ['node2', 'node3']
     await hideHosts(lost)
     await Promise.all(lost.map((host) => hostOutput(host, 'pkill -KILL -x etcd; systemctl stop etcd')))
-    // The survivor forgets its leader within two election timeouts. Without a login, the test cannot ask it.
-    await sleep(3000)
+    // The metrics need no login, and the hosts have no curl.
+    const metrics = `bash -c 'exec 3<>/dev/tcp/127.0.0.1/2379; printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3'`
+    await untilHealthy(async () => (await hostOutput('node1', metrics)).includes('\netcd_server_has_leader 0\n'))
     await run('recover', '--gone', lost.join(','), '--yes')
     expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
     await run('status')
