@@ -87,7 +87,11 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
 
   return {
     emit: onEvent,
-    aside: (work) => inTurn(work),
+    aside(work) {
+      // A question hides the live view, but its answer may depend on the notes and warnings there.
+      print(picture({ ...newBlock(Date.now()), remarks: block.remarks.splice(0) }, true))
+      return inTurn(work)
+    },
     async close() {
       isOver = true
       finishBlock(newBlock(Date.now()))

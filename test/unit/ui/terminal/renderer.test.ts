@@ -111,6 +111,16 @@ test('the live view is hidden during a question', async () => {
   expect(lines).toContain('Trust it? ')
 })
 
+test.each([[[]], [[{ type: 'stage-begin', stage: 'Files' }]]] satisfies [RunEvent[]][])(
+  'notes and warnings are on the screen before a question, and only once: %j',
+  async (before) => {
+    play(begin, ...before, { type: 'note', message: 'found node1' }, { type: 'warning', message: 'v2 keys are lost' })
+    await renderer.aside(() => Promise.resolve(stream.write('Go on? yes\n')))
+    const lines = (await screen()).filter((line) => !line.includes('Files'))
+    expect(lines.slice(1)).toEqual(['· found node1', '⚠ v2 keys are lost', 'Go on? yes'])
+  },
+)
+
 test('a failed run shows the interrupted step, and questions still work afterwards', async () => {
   play(begin, { type: 'task-begin', id: 't', what: 'Make certificates' })
   await renderer.close()
