@@ -1,10 +1,12 @@
-import { warningOf } from '../../base/errors.ts'
+import { DeployError, warningOf } from '../../base/errors.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { starterText } from '../../etcd/found-member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { clientUrls } from '../../etcd/urls.ts'
 import type { EndedMember } from '../../pki/state.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import type { StatusWarning } from '../../session/status-section.ts'
 import { askCluster, memberToAsk, type ClusterAnswers } from '../../observe/ask-cluster.ts'
 import { observeDrift, standingOf, type ObservedDrift, type OperationProgress } from './drift.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
@@ -45,7 +47,7 @@ export async function readStatus(
 ): Promise<StatusReading> {
   const { emit, signal, reveal } = session
   const { default: playbook } = await import('../../../playbooks/up.ts')
-  const pki = await session.state.openPki().catch(() => undefined)
+  const { pki, ofPki } = await readPki(session.state)
   const ended = endedMembersOf(session.cluster, pki)
   const [{ cluster, observed: first }, wire, operation, ofMachines] = await Promise.all([
     observeMembers(session),
@@ -108,7 +110,7 @@ export async function readStatus(
     return { ...warning, ...(member.gone === true && does !== 'may still run' && { isError: true as const }) }
   })
   const local = hasEndedElsewhere(observed, operation) ? undefined : operation
-  const allWarnings = [...warnings.map(warningOf), ...ofEnded]
+  const allWarnings = [...ofPki, ...warnings.map(warningOf), ...ofEnded]
   return {
     cluster,
     observed,
@@ -129,6 +131,17 @@ export async function readStatus(
       ...(await historyWarnings(context, { observed, wire })),
     ],
     now: new Date(),
+  }
+}
+
+/** The status does without a `pki/` that cannot be opened, but says why: otherwise a good copy would look incomplete. */
+async function readPki(state: StoredState): Promise<{ pki: PkiStore | undefined; ofPki: StatusWarning[] }> {
+  try {
+    return { pki: await state.openPki(), ofPki: [] }
+  } catch (error) {
+    const warning =
+      error instanceof DeployError ? warningOf(error) : { host: undefined, message: (error as Error).message, next: [] }
+    return { pki: undefined, ofPki: [warning] }
   }
 }
 

@@ -117,7 +117,7 @@ const readMember: Work<{ server: ObservedHandshake; metrics: ObservedMetrics }> 
   const server: ObservedHandshake = { kind: 'served', certificate }
   if (line.without === 'metrics') return { server, metrics: notSeen('not needed') }
   if (line.tls === 'mutual' && line.credentials === undefined)
-    return { server, metrics: notSeen('pki/ has no client certificate') }
+    return { server, metrics: notSeen('no client certificate could be read from pki/') }
   return { server, metrics: await readMetrics(secure, line.signal) }
 }
 

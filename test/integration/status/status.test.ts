@@ -1,4 +1,4 @@
-import { renameSync } from 'node:fs'
+import { chmodSync, renameSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ClusterStatus, MemberStatus } from '../../../src/features/status/model.ts'
@@ -160,6 +160,18 @@ describe('a cluster', () => {
       expect(status.exitCode).toBe(0)
     } finally {
       renameSync(`${site.pki}-away`, site.pki)
+    }
+  })
+
+  test('with a pki/ that others can read it names the command that closes it', async () => {
+    chmodSync(site.pki, 0o755)
+    try {
+      const { status } = await ask()
+      expect(status.warnings).toContainEqual(
+        expect.objectContaining({ code: 'pki-exposed', next: [`chmod -R go-rwx ${site.pki}`] }),
+      )
+    } finally {
+      chmodSync(site.pki, 0o700)
     }
   })
 
