@@ -2,6 +2,7 @@ import pLimit from 'p-limit'
 
 import { DeployError, type ErrorFacts } from '../base/errors.ts'
 import { collectProbes, hostOf } from './observe.ts'
+import { withoutNewFiles } from './diff.ts'
 import type { Change, HostReading } from './playbook.ts'
 import type { Wave } from './plan.ts'
 import type { Observer, Writer } from './run-context.ts'
@@ -124,11 +125,7 @@ function facts<S>({ host, what, why, takesDown }: Change<S>) {
   return { host, what, why, takesDown }
 }
 
-/** Leaves out new files, which have no difference to show. `plan` prints them completely. */
 function diffOf<S>(change: Change<S>): { diff?: string } {
-  const diff = change.diff
-    ?.split(/^(?=--- )/m)
-    .filter((file) => !file.startsWith('--- /dev/null'))
-    .join('')
-  return diff === undefined || diff === '' ? {} : { diff }
+  const diff = withoutNewFiles(change.diff)
+  return diff === undefined ? {} : { diff }
 }

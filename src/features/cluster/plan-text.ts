@@ -1,3 +1,4 @@
+import { withoutNewFiles } from '../../engine/diff.ts'
 import type { Colors } from '../../ui/colors.ts'
 import { cleanLine } from '../../ui/text.ts'
 import { diffPrinter } from '../../ui/diff.ts'
@@ -30,6 +31,14 @@ export function planText(inPki: readonly string[], waves: readonly PlannedWave[]
   const hosts = new Set(changes.map(({ host }) => host)).size
   const count = changes.length === 0 ? '' : `${countText(changes.length, 'change')} on ${countText(hosts, 'host')}. `
   return [...here, ...lines, `${count}${ending}`].join('\n')
+}
+
+/** The same without the contents of new files: on empty hosts, they fill hundreds of lines and hide the steps. */
+export function briefPlanText(inPki: readonly string[], waves: readonly PlannedWave[], colors: Colors): string {
+  const brief = waves.map((wave) => wave.map((change) => ({ ...change, diff: withoutNewFiles(change.diff) })))
+  const hidesFiles = waves.flat().some(({ diff = '' }) => diff !== (withoutNewFiles(diff) ?? ''))
+  const hint = hidesFiles ? `\n${colors.dim('With --verbose, the plan also shows the contents of new files.')}` : ''
+  return planText(inPki, brief, colors) + hint
 }
 
 /** Groups the hosts that get the same change. */

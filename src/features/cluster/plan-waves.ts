@@ -29,7 +29,8 @@ export async function answerPlan<S>(
   { cluster, answer }: Session,
   options: CommonOptions,
   { inPki, waves }: { inPki: readonly string[]; waves: readonly Wave<S>[] },
+  textOf = planText,
 ): Promise<void> {
   if (options.json === true) return answer(`${JSON.stringify(planJson(cluster.name, inPki, waves))}\n`)
-  answer(`${planText(inPki, waves, await colorsOf('stdout'))}\n`)
+  answer(`${textOf(inPki, waves, await colorsOf('stdout'))}\n`)
 }

@@ -5,6 +5,7 @@ import { memberRemarks } from '../../preflight/remarks.ts'
 import { openProvider } from '../../session/etcd-provider.ts'
 import { insideEtcd } from '../../session/inside-etcd.ts'
 import type { ChangeOptions } from '../../session/options.ts'
+import { briefPlanText, planText } from './plan-text.ts'
 import { answerPlan, planWaves } from './plan-waves.ts'
 import { withSession } from '../../session/session.ts'
 import { planAfterRun } from '../../session/after-run.ts'
@@ -22,7 +23,7 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     const all: Wave<unknown>[] = [...waves]
     for (const part of await insideEtcd(session)) all.push(...(await part.plan(session, options, observed)))
     all.push(...(await planAfterRun(session, options, provider.dueClients(observed))))
-    await answerPlan(session, options, { inPki, waves: all })
+    await answerPlan(session, options, { inPki, waves: all }, options.verbose === true ? planText : briefPlanText)
     return all.length + inPki.length > 0 && options.detailedExitcode === true ? exitCode.differs : exitCode.done
   })
 }

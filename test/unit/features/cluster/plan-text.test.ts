@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { unifiedDiff } from '../../../../src/desired/unified-diff.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
-import { planJson, planText } from '../../../../src/features/cluster/plan-text.ts'
+import { briefPlanText, planJson, planText } from '../../../../src/features/cluster/plan-text.ts'
 
 const hosts = ['node1', 'node2', 'node3']
 const common = ['DATA_DIR=/var/lib/etcd', 'QUOTA=8', 'RETENTION=1h', 'MODE=periodic', 'LOG=warn', 'TIMEOUT=1000']
@@ -77,6 +77,15 @@ test('a common change is shown once, even if the members restart in separate wav
 test('hosts with different reasons are listed separately', () => {
   const shown = lines([change('node1'), { ...change('node2'), why: 'differs' }])
   expect(shown.filter((line) => line.endsWith(': write /etc/etcd.env, /etc/etcd.service'))).toHaveLength(2)
+})
+
+test('a brief plan names new files without their contents, and still shows what changes in the others', () => {
+  const changed = unifiedDiff('/etc/etcd.env', 'QUOTA=8\n', 'QUOTA=9\n')
+  const brief = (diff: string) => briefPlanText([], [[change('node1', diff)]], noColors)
+  const shown = brief(unifiedDiff('/etc/etcd.service', '', unit) + changed)
+  expect(shown).toMatch(/\/etc\/etcd\.service[^]*\+QUOTA=9[^]*--verbose/)
+  expect(shown).not.toContain('Type=notify')
+  expect(brief(changed)).not.toContain('--verbose')
 })
 
 test('the JSON output contains every diff of every host', () => {

@@ -1,0 +1,5 @@
+/** Leaves the new files out of the diff of a change, as they have no difference to show. Returns undefined if nothing is left. */
+export function withoutNewFiles(diff: string | undefined): string | undefined {
+  const files = diff?.split(/^(?=--- )/m) ?? []
+  return files.filter((file) => !file.startsWith('--- /dev/null')).join('') || undefined
+}
