@@ -10,7 +10,8 @@ export function summaryLines(code: number, summary: RunSummary, colors: Colors):
   const facts = [
     hosts('changed', changed),
     hosts('restarted', restarted),
-    hosts('unchanged', unchanged),
+    // After a change of keys or of pki/ alone, this would read as if the run had done nothing.
+    hosts('unchanged', changed.length === 0 && stateChanged === true ? [] : unchanged),
     hosts('unreachable', unreachable),
   ].filter((fact) => fact !== undefined)
   const first =

@@ -115,8 +115,8 @@ export function silent(name: string, target: SshTarget, timeoutMs: number, hasAn
     message: `no answer within ${timeoutMs / 1000} s`,
     tried: `SSH to ${target.user}@${target.host}, port ${target.port}`,
     next: hasAnswered
-      ? 'sshd answers, but does not finish the login: see its log, and whether a directory service (LDAP, SSSD) hangs; to wait longer, set timeouts.connect'
-      : 'see whether the host is up and no firewall drops the port; to wait longer, set timeouts.connect',
+      ? 'sshd answers, but does not finish the login: see its log, and whether a directory service (LDAP, SSSD) hangs; to wait longer, set ssh.timeouts.connect'
+      : 'see whether the host is up and no firewall drops the port; to wait longer, set ssh.timeouts.connect',
   })
 }
 

@@ -32,4 +32,4 @@ export function stateAdvice({ state }: { state?: StateOptions }): string {
 }
 
 const choices = 'yes, no, or the source of the passphrase: prompt, env:NAME or file:PATH'
-const question = `Keep the keys on the hosts too, encrypted, so that another controller can take over: ${choices} (Enter: no)`
+const question = `Keep an encrypted copy of the CA on the hosts, so that another controller can take over? Answer ${choices} (Enter: no)`

@@ -21,6 +21,7 @@ test.each([
     ['2 hosts changed: node1, node2', '1 host restarted: node1'],
   ],
   [0, { unchanged: ['node1'] }, '✔ Nothing to change, checked in 0.8 s', ['1 host unchanged: node1']],
+  [0, { unchanged: ['node1'], stateChanged: true as const }, '✔ Done in 0.8 s', []],
   [0, { pausedAfter: 'both CAs are trusted' }, '◼ Paused after 0.8 s: the next stage waits for you', []],
   [1, { unreachable: ['node3'] }, '✖ Failed after 0.8 s', ['1 host unreachable: node3']],
   [3, {}, '✖ Refused after 0.8 s', []],

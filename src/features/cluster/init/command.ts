@@ -82,6 +82,7 @@ function inventoryText(raw: Raw): string {
   return `import { defineInventory } from 'etcd-deploy'
 
 // \`etcd-deploy inventory\` shows all values with their defaults, \`etcd-deploy plan\` shows what \`up\` would change.
+// etcd is downloaded from GitHub. Without internet, add binaries: { file: './etcd.tar.gz' } with the tarball of the release.
 export default defineInventory(${sourceText(raw)})
 `
 }

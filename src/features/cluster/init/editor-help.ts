@@ -20,7 +20,7 @@ export function addOwnDependency(folder: string, version: string): Promise<Edito
     leads: dependsOnUs,
     lacking: (file) => `run in ${dirname(file)}: ${install}`,
     content: { private: true, type: 'module' },
-    advice: `run in its directory: ${install}`,
+    advice: `run beside the inventory: ${install}`,
   })
 }
 

@@ -42,6 +42,7 @@ test('writes a readable inventory that loads', async () => {
   expect(contentOf('inventory.ts')).toBe(`import { defineInventory } from 'etcd-deploy'
 
 // \`etcd-deploy inventory\` shows all values with their defaults, \`etcd-deploy plan\` shows what \`up\` would change.
+// etcd is downloaded from GitHub. Without internet, add binaries: { file: './etcd.tar.gz' } with the tarball of the release.
 export default defineInventory({
   cluster: 'prod',
   version: '3.6.16',
