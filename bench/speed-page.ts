@@ -23,7 +23,7 @@ ${method}
 ## Large databases
 
 Seconds on the same kind of machine. \`by hand\` is [a script](../bench/peers/by-hand.sh) with etcd's tools and without checks. \`VPN\` is 20 Mbit/s with a round
-trip of 50 ms. \`load\` is the machine's load average: far above 2, other programs kept it busy, and the seconds are several times too high.
+trip of 50 ms. \`load\` is the machine's load average: above 2, the hosts and the controller wait for their shared cores or their shared disk.
 
 ${largeSecondsTable(large)}
 `
