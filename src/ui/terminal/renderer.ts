@@ -7,7 +7,7 @@ import { summaryLines } from '../summary.ts'
 import { clean, cleanLine } from '../text.ts'
 import { countText } from '../units.ts'
 import { startLive, type Live } from './live.ts'
-import { isEmpty, newBlock, type Block } from './block.ts'
+import { isEmpty, newBlock, takeFinished, type Block } from './block.ts'
 import { updateBlock } from './update-block.ts'
 import { view } from './view.ts'
 
@@ -88,8 +88,8 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
   return {
     emit: onEvent,
     aside(work) {
-      // A question hides the live view, but its answer may depend on the notes and warnings there.
-      print(picture({ ...newBlock(Date.now()), remarks: block.remarks.splice(0) }, true))
+      // A question hides the live view, but its answer may depend on the results there.
+      print(picture(takeFinished(block), true))
       return inTurn(work)
     },
     async close() {

@@ -55,7 +55,9 @@ function wave(event: Extract<RunEvent, { type: 'wave' }>, nowMs: number): Line {
     outcome: 'waiting',
     changes: changes.map(({ id, what }) => ({ id, what, outcome: 'waiting' })),
   }))
-  const title = [...new Set(event.changes.map(({ what }) => what))].join(', ')
+  const whats = [...new Set(event.changes.map(({ what }) => what))]
+  // One host may get the first files of the list of another.
+  const title = whats.filter((what) => !whats.some((other) => other.startsWith(`${what}, `))).join(', ')
   return { ...line('wave', `wave-${event.number}`, title, nowMs), rows }
 }
 

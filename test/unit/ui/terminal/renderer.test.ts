@@ -121,6 +121,26 @@ test.each([[[]], [[{ type: 'stage-begin', stage: 'Files' }]]] satisfies [RunEven
   },
 )
 
+test('finished steps are on the screen before a question, and running ones after it', async () => {
+  play(
+    begin,
+    { type: 'task-begin', id: 'a', what: 'save a snapshot' },
+    { type: 'task-end', id: 'a', what: 'save a snapshot', outcome: 'done', durationMs: 1 },
+    { type: 'task-begin', id: 'b', what: 'log in' },
+  )
+  await renderer.aside(() => Promise.resolve(stream.write('Go on? yes\n')))
+  play({ type: 'task-end', id: 'b', what: 'log in', outcome: 'done', durationMs: 1 })
+  const lines = (await screen()).map((line) => line.replace(/ +\d+\.\d s$/, ''))
+  expect(lines.slice(1)).toEqual(['✔ save a snapshot', 'Go on? yes', '✔ log in'])
+})
+
+test('a finished wave names a file once, also if one host got more files than the other', async () => {
+  const changes = ['install a', 'install a, b'].map((what, n) => ({ id: `c${n}`, host: `node${n}`, what, why: '' }))
+  play({ type: 'wave', number: 1, changes })
+  for (const each of changes) play({ type: 'change-end', ...each, outcome: 'done', durationMs: 1 })
+  expect(await screen()).toEqual([expect.stringMatching(/^✔ 2 hosts {2}install a, b +\d/)])
+})
+
 test('a failed run shows the interrupted step, and questions still work afterwards', async () => {
   play(begin, { type: 'task-begin', id: 't', what: 'Make certificates' })
   await renderer.close()
