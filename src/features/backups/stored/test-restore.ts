@@ -37,7 +37,9 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
       throw session.signal.aborted || !(error instanceof DeployError) ? error : cannotTest(error.message)
     })
     const result = /^tested .*/m.exec(stdout)?.[0]
-    if (code === 0 && result !== undefined) return result
+    // The host knows an upload only by the name of its copy, which the user has never seen.
+    if (code === 0 && result !== undefined)
+      return 'upload' in tested ? result.replace('snapshot.db', 'the snapshot') : result
     const cause = /^(?:test failed|cannot test): (.*)/m.exec(stderr)?.[1] ?? stderr.trim()
     if (code !== badFile) throw cannotTest(cause)
     throw new DeployError({
