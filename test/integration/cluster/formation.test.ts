@@ -93,7 +93,7 @@ describe('from new hosts to a cluster that survives a boot', () => {
 
   test('plan for a new cluster lists all changes of each host, and changes nothing on hosts or controller', async () => {
     const before = await footprints(hosts)
-    const planned = await runEtcdDeploy(['plan', site.file, '--detailed-exitcode'], {
+    const planned = await runEtcdDeploy(['plan', site.file, '--detailed-exitcode', '--verbose'], {
       timeoutMs: 60_000,
       env: site.env,
     })
