@@ -5,9 +5,10 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
-import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, startHost, type NodeName } from '../../lab/lab.ts'
+import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { lockIsFree, temporaryIn } from '../kill/leftovers.ts'
 import { addressesNow, otherOf } from '../support/addresses-now.ts'
+import { bootHost } from '../support/boot-host.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { ending, expectDone, eventText, problemText, summaryOf } from '../support/run-events.ts'
@@ -91,7 +92,7 @@ test(
     const run = site.run(command)
     await restarting('node2')
     await killHost('node2')
-    await startHost('node2')
+    await bootHost('node2')
     const broken = await run
     const again = broken.code === 0 ? broken : await site.run(command)
     expect(again.code, `${eventText(broken)}\n${eventText(again)}`).toBe(0)

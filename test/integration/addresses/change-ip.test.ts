@@ -67,6 +67,8 @@ test('moves a leader whose host has both addresses without a failed write, and e
     await hostOutput('node1', 'etcdctl move-leader "$(etcdctl member list | grep node2 | cut -d, -f1)"')
     return true
   })
+  // A health check needs only the links to the leader. So the link between node2 and node3 can still be waiting.
+  await untilHealthy(() => expectHealthy('node1').then(() => true))
   const source = readFileSync(site.file, 'utf8')
   const recorder = await startRecorder(await clientsOf(site))
   const run = await site.run(['change-ip', 'node2', other, '--yes'])

@@ -2,7 +2,8 @@ import { existsSync, readdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
-import { cutPort, healPorts, hostOutput, killHost, labReset, onHost, startHost, type NodeName } from '../../lab/lab.ts'
+import { cutPort, healPorts, hostOutput, killHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { bootHost } from '../support/boot-host.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { message } from '../support/message.ts'
@@ -151,7 +152,7 @@ describe('from new hosts to a cluster that survives a boot', () => {
 
   test('a member starts by itself after its host has lost power', async () => {
     await killHost('node2')
-    await startHost('node2')
+    await bootHost('node2')
     await hostOutput('node1', 'timeout 30 sh -c "until etcdctl endpoint health --cluster; do sleep 0.2; done"')
     expect(summaryOf(await site.run('up')).changed).toEqual([])
   })

@@ -4,7 +4,8 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { otherAddress } from '../../lab/addresses.ts'
-import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, startHost, type NodeName } from '../../lab/lab.ts'
+import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { bootHost } from '../support/boot-host.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { eventsOf, eventText, expectDone, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -80,9 +81,7 @@ test(
     await addWith('node4', four, async () => {
       await hostOutput('node4', 'for i in $(seq 1200); do pidof etcd && exit 0; sleep 0.05; done; exit 1')
       await killHost('node4')
-      await startHost('node4')
-      // The host is still booting, but the next run needs its sshd.
-      await hostOutput('node4', 'for i in $(seq 600); do ss -ltn | grep -q :22 && exit 0; sleep 0.05; done; exit 1')
+      await bootHost('node4')
     })
   },
 )

@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { hostOutput, killHost, labHost, labReset, onHost, startHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, killHost, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { bootHost } from '../support/boot-host.ts'
 import { clientsAt } from '../support/cluster.ts'
 import { message } from '../support/message.ts'
 import { eventsOf, eventText, expectDone, problemText } from '../support/run-events.ts'
@@ -26,9 +27,8 @@ afterAll(async () => {
 test('a member without data does not start as a new one when its host boots, and up and restart name member replace', async () => {
   await hostOutput('node2', 'systemctl stop etcd; rm -rf /var/lib/etcd/member')
   await killHost('node2')
-  await startHost('node2')
+  await bootHost('node2')
   await untilHealthy(async () => (await onHost('node2', 'journalctl -u etcd -b')).stdout.includes('refusing to start'))
-  await untilHealthy(async () => (await onHost('node2', 'ss -ltn | grep :22')).code === 0)
   const restart = await site.run(['restart', '--on', 'node2', '--yes'])
   for (const run of [restart, await site.run('up')]) {
     expect(run.code, eventText(run)).toBe(3)
