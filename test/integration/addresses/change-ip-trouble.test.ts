@@ -12,7 +12,7 @@ import { bootHost } from '../support/boot-host.ts'
 import { clientsAt, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { ending, expectDone, eventText, problemText, summaryOf } from '../support/run-events.ts'
-import { untilHealthy } from '../support/until-healthy.ts'
+import { untilAllHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
@@ -117,7 +117,7 @@ test(
     expect(again.code, `${eventText(broken)}\n${eventText(again)}`).toBe(0)
     expectUnharmed(report, { longestGapMs: 2000 })
     // TCP doubles its time between two attempts.
-    await untilHealthy(() => expectHealthy('node1').then(() => true))
+    await untilAllHealthy('node1')
     await expectIntact(broken, places.after)
   },
 )

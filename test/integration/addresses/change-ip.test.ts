@@ -9,7 +9,7 @@ import { hostOutput, labHost, labReset, onHost, spareAddress, stateFiles, type N
 import { clientsAt, clientsOf, expectHealthy } from '../support/cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
-import { untilHealthy } from '../support/until-healthy.ts'
+import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
@@ -68,7 +68,7 @@ test('moves a leader whose host has both addresses without a failed write, and e
     return true
   })
   // A health check needs only the links to the leader. So the link between node2 and node3 can still be waiting.
-  await untilHealthy(() => expectHealthy('node1').then(() => true))
+  await untilAllHealthy('node1')
   const source = readFileSync(site.file, 'utf8')
   const recorder = await startRecorder(await clientsOf(site))
   const run = await site.run(['change-ip', 'node2', other, '--yes'])

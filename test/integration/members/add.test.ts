@@ -6,10 +6,10 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { otherAddress } from '../../lab/addresses.ts'
 import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
-import { clientsAt, expectHealthy } from '../support/cluster.ts'
+import { clientsAt } from '../support/cluster.ts'
 import { eventsOf, eventText, expectDone, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { untilHealthy } from '../support/until-healthy.ts'
+import { untilAllHealthy } from '../support/until-healthy.ts'
 import { expectIntact, listedMembers, nodesOf } from './members.ts'
 
 const three: NodeName[] = ['node1', 'node2', 'node3']
@@ -71,7 +71,7 @@ test('with one of three members down, member add is refused with the arithmetic'
   expect(run.code, run.stdout).toBe(3)
   expect(problemText(run)).toMatch(/a cluster of 4 must have 3 healthy, 2 are/)
   expect(eventsOf(run, 'change-begin')).toEqual([])
-  await untilHealthy(() => expectHealthy('node1').then(() => true))
+  await untilAllHealthy('node1')
 })
 
 test(

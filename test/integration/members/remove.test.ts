@@ -7,12 +7,12 @@ import { countEvents } from '../../instruments/kill-events.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, onHost, spareAddress, startHost, type NodeName } from '../../lab/lab.ts'
 import { expectCleanedUp } from '../support/expect-cleaned-up.ts'
-import { clientsAt, expectHealthy, leadership } from '../support/cluster.ts'
+import { clientsAt, leadership } from '../support/cluster.ts'
 import { loseHost } from '../support/lose-host.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import type { Site } from '../support/site.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, eventText, problemText } from '../support/run-events.ts'
-import { untilHealthy } from '../support/until-healthy.ts'
+import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
 import { expectIntact, listedMembers, untilBooted } from './members.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -127,7 +127,7 @@ test('a removal that would lose the quorum is refused with the arithmetic, and n
   expect(readFileSync(site.file, 'utf8')).toBe(before)
   expect(existsSync(recordOf(site))).toBe(false)
   await hostOutput('node2', 'systemctl start etcd')
-  await untilHealthy(() => expectHealthy('node1').then(() => true))
+  await untilAllHealthy('node1')
 })
 
 test(

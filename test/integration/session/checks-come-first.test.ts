@@ -10,7 +10,7 @@ import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { eventsOf, expectDone, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { untilHealthy } from '../support/until-healthy.ts'
+import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3', 'node4']
 const address = (host: NodeName): string => labHost(host).address
@@ -189,7 +189,7 @@ describe('no host changes with TLS', { timeout: 120_000 }, () => {
     })
     afterAll(async () => {
       await setAddresses('node2', [address('node2')])
-      await untilHealthy(() => expectHealthy('node1').then(() => true))
+      await untilAllHealthy('node1')
     })
     expectNoChanges([
       [

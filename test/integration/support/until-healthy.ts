@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeName } from '../../lab/lab.ts'
+import { expectHealthy } from './cluster.ts'
 
 /** Errors of the check are reported only if it never succeeds. */
 export async function untilHealthy(isHealthy: () => Promise<boolean>): Promise<void> {
@@ -9,4 +11,9 @@ export async function untilHealthy(isHealthy: () => Promise<boolean>): Promise<v
     if (Date.now() > deadline) throw new Error('not healthy within 30 s', { cause: last })
     await sleep(200)
   }
+}
+
+/** Waits until this host finds every member healthy. */
+export function untilAllHealthy(host: NodeName): Promise<void> {
+  return untilHealthy(() => expectHealthy(host).then(() => true))
 }
