@@ -51,7 +51,7 @@ export class DeployError extends Error {
     this.name = 'DeployError'
     this.host = facts.host
     this.tried = facts.tried
-    this.answered = facts.answered
+    this.answered = withoutOwnNoise(facts.answered)
     this.next = facts.next === undefined ? [] : [facts.next].flat()
     this.exitCode = facts.exitCode ?? exitCode.failed
     // An error that is made from another one may have another exit code, so a general code is not taken over.
@@ -107,6 +107,17 @@ export function warningOf(
 /** Returns the code, unless it only repeats the exit code. */
 export function specificCode({ code }: Pick<ErrorFacts, 'code'>): string | undefined {
   return code === undefined || Object.hasOwn(exitCode, code) ? undefined : code
+}
+
+/**
+ * The scripts on the hosts set ETCDCTL_API, which etcdctl 3.3 needs. Since 3.6, etcdctl warns about it at each call, and the warning would
+ * look like the cause of any failure.
+ */
+function withoutOwnNoise(answered: string | undefined): string | undefined {
+  const warning = /^\{"level":"warn",.*"environment-variable":"ETCDCTL_API=3"\}$/
+  const lines = answered?.split('\n') ?? []
+  if (!lines.some((line) => warning.test(line))) return answered
+  return lines.filter((line) => !warning.test(line)).join('\n') || undefined
 }
 
 function generalCode(exit: ExitCode): string {

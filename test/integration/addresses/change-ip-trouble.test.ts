@@ -96,6 +96,7 @@ test(
     const broken = await run
     const again = broken.code === 0 ? broken : await site.run(command)
     expect(again.code, `${eventText(broken)}\n${eventText(again)}`).toBe(0)
+    expect(broken.stdout).not.toContain('ETCDCTL_API')
     await expectIntact(broken, places.after)
   },
 )
