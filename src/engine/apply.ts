@@ -1,8 +1,8 @@
 import pLimit from 'p-limit'
 
+import { withoutNewFiles } from '../base/diff.ts'
 import { DeployError, type ErrorFacts } from '../base/errors.ts'
 import { collectProbes, hostOf } from './observe.ts'
-import { withoutNewFiles } from './diff.ts'
 import type { Change, HostReading } from './playbook.ts'
 import type { Wave } from './plan.ts'
 import type { Observer, Writer } from './run-context.ts'

@@ -1,3 +1,4 @@
+import { filesOf } from '../base/diff.ts'
 import type { Colors } from './colors.ts'
 import { clean, cut, cleanLine } from './text.ts'
 import { countText } from './units.ts'
@@ -71,11 +72,6 @@ export function diffPrinter(colors: Colors, maxLines = Infinity): (hosts: readon
 
 function namesOf(files: readonly FileDiff[]): string {
   return cleanLine(files.map(({ host }) => host).join(', '))
-}
-
-/** Splits a diff of several files. */
-function filesOf(diff: string): string[] {
-  return diff.split(/^(?=--- .*\n\+\+\+ )/m).filter((text) => text !== '')
 }
 
 function pathOf(text: string): string {

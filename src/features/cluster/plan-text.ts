@@ -1,4 +1,4 @@
-import { withoutNewFiles } from '../../engine/diff.ts'
+import { withoutNewFiles } from '../../base/diff.ts'
 import type { Colors } from '../../ui/colors.ts'
 import { cleanLine } from '../../ui/text.ts'
 import { diffPrinter } from '../../ui/diff.ts'

@@ -1,5 +1,10 @@
+/** Splits a diff of several files. */
+export function filesOf(diff: string): string[] {
+  return diff.split(/^(?=--- .*\n\+\+\+ )/m).filter((text) => text !== '')
+}
+
 /** Leaves the new files out of the diff of a change, as they have no difference to show. Returns undefined if nothing is left. */
 export function withoutNewFiles(diff: string | undefined): string | undefined {
-  const files = diff?.split(/^(?=--- )/m) ?? []
+  const files = filesOf(diff ?? '')
   return files.filter((file) => !file.startsWith('--- /dev/null')).join('') || undefined
 }
