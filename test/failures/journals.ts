@@ -26,7 +26,8 @@ export async function readJournals(sinceMs: number): Promise<Journal[]> {
 
 function script(sinceMs: number): string {
   const failed = `$(systemctl list-units --failed --plain --no-legend | sed 's/ .*//; s/^/-u /')`
-  return `journalctl -q --no-pager --no-hostname -n 300 --since @${Math.floor(sinceMs / 1000)} -u 'etcd*' ${failed}`
+  // With --since, -n would print the oldest lines.
+  return `journalctl -q --no-pager --no-hostname --since @${Math.floor(sinceMs / 1000)} -u 'etcd*' ${failed} | tail -n 300`
 }
 
 /** Returns undefined if the work fails or takes too long. */
