@@ -63,8 +63,13 @@ test('up reports why the member of a full disk exited, and the member keeps all 
   expect(await hostOutput('node1', 'stat -f -c %T /var/lib/etcd')).toBe('tmpfs\n')
   const fill = 'cat /dev/zero >>/var/lib/etcd/filler'
   const put = "head -c 1000000 /dev/zero | tr '\\0' v | etcdctl put k$i"
+  // systemd starts etcd again after 5 s, and sometimes it then finds enough space in its own files.
+  const staysDown = `{ ${fill}; sleep 6; ! etcdctl endpoint health; }`
   // etcd reserves space in advance and may free some, so this writes more than a file of its log holds, and fills the disk each time.
-  const filled = await onHost('node1', `for i in $(seq 140); do ${fill}; ${put} || { ${fill}; exit 0; }; done; exit 1`)
+  const filled = await onHost(
+    'node1',
+    `for i in $(seq 140); do ${fill}; ! { ${put}; } && ${staysDown} && exit 0; done; exit 1`,
+  )
   expect(filled.stderr).toContain('No space left on device')
   expect(filled.code, await hostOutput('node1', 'df /var/lib/etcd; ls -lsR /var/lib/etcd')).toBe(0)
   site.edit({ ssh: { ...ssh, timeouts: { start: '10s' } } })
