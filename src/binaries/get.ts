@@ -4,7 +4,7 @@ import { cacheFolder, readEntry, type BinaryFile, type BinaryFiles } from './cac
 
 export interface BinaryRequest {
   source: BinarySource
-  /** The complete version, such as `3.6.16`. */
+  /** The complete version, such as `3.6.17`. */
   version: string
   arch: Architecture
   /** Receives the downloaded bytes. `total` is undefined if the server does not send the size. */

@@ -10,7 +10,7 @@ export function defineInventory(inventory: Inventory): Inventory {
 export interface Inventory {
   /** Name of the cluster, used in certificates and in files on the hosts; `down` asks you to type it. Letters, digits, `.`, `_`, `-`. */
   cluster: string
-  /** etcd's full version, 3.3 or later: `'3.6.16'`. */
+  /** etcd's full version, 3.3 or later: `'3.6.17'`. */
   version: string
   /** The members, by their names in etcd (`--name`). Use an odd number, best three or five. */
   nodes: Record<string, NodeOptions>

@@ -5,7 +5,7 @@ import type { ClientCertificateOptions, RoleOptions, SubjectOptions } from './de
 /** The inventory after all checks, with defaults and converted units. All code except the loader uses this form. */
 export interface Cluster {
   name: string
-  /** etcd version, exact: `3.6.16`. */
+  /** etcd version, exact: `3.6.17`. */
   version: string
   nodes: Node[]
   /** Source of etcd's binaries, for all hosts or for each architecture. */

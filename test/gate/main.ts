@@ -1,6 +1,5 @@
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
-import { oneRelease } from '../lab/releases/prepare.ts'
 import { defaultSuite, type Suite } from '../lab/suites.ts'
 import { runLabFiles, type LabRun } from './lab-files.ts'
 import { bringUpLab, startLabs } from './lab.ts'
@@ -118,8 +117,6 @@ async function checkShell(): Promise<Counts> {
 async function startLab(): Promise<Counts> {
   const brought = await bringUpLab(console.log)
   if ('why' in brought) return { passed: 0, ...missing([`lab, integration tests: ${brought.why}`]) }
-  // Several long tests need this one too, and building it would take much of their time limits.
-  if (values.full || values.release) await oneRelease('3.5.35', console.log)
   return { passed: 1, ...missing(brought.skipped.map(({ version, reason }) => `etcd ${version}: ${reason}`)) }
 }
 

@@ -119,7 +119,7 @@ async function sshOf(addresses: readonly string[], options: InspectOptions, file
     ...(sudo !== undefined && { sudo }),
   }
   const raw = await answersOf(
-    { ...given, cluster: 'found', etcd: '3.6.16', nodes: addresses.join(' '), tls: 'mutual' },
+    { ...given, cluster: 'found', etcd: '3.6.17', nodes: addresses.join(' '), tls: 'mutual' },
     {
       file,
       ask: undefined,

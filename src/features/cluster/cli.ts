@@ -6,13 +6,13 @@ import { basic, changing, withFile, withHostOptions, sharedState } from '../../s
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('init'), [
     'init',
-    "init --cluster prod --etcd 3.6.16 --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --user deploy",
-    'init dr.ts --cluster dr --etcd 3.6.16 --nodes db1=10.1.0.1 --user root --tls off --no-try',
+    "init --cluster prod --etcd 3.6.17 --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --user deploy",
+    'init dr.ts --cluster dr --etcd 3.6.17 --nodes db1=10.1.0.1 --user root --tls off --no-try',
   ])
     .description('create an inventory: ask for all values without a flag, and test the hosts; never overwrites a file')
     .argument('[file]', 'file to create (default: inventory.ts)')
     .option('--cluster <name>', 'name of the cluster')
-    .option('--etcd <version>', 'full version of etcd, such as 3.6.16')
+    .option('--etcd <version>', 'full version of etcd, such as 3.6.17')
     .option('--nodes <list>', 'addresses, or NAME=ADDRESS, separated by spaces or commas')
     .option('--user <name>', 'SSH user (default: the same as ssh)')
     .option('--key <file>', 'private key (default: the keys of your SSH agent and the default keys in ~/.ssh)')

@@ -5,8 +5,8 @@ import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '..
 
 export function addUpgrade(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(root.command('upgrade'), [
-    'upgrade 3.6.16',
-    'upgrade 3.6.16 -i prod.ts --yes',
+    'upgrade 3.6.17',
+    'upgrade 3.6.17 -i prod.ts --yes',
     'upgrade',
     'upgrade --abort',
   ])

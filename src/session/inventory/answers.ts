@@ -44,7 +44,7 @@ interface Question {
 
 const questions: readonly Question[] = [
   { option: 'cluster', words: 'Name of the cluster', path: ['cluster'] },
-  { option: 'etcd', words: 'Full version of etcd, such as 3.6.16', path: ['version'] },
+  { option: 'etcd', words: 'Full version of etcd, such as 3.6.17', path: ['version'] },
   { option: 'nodes', words: 'Addresses of the nodes, or NAME=ADDRESS', path: ['nodes'], read: nodesIn },
   { option: 'user', words: 'SSH user', path: ['ssh', 'user'], otherwise: 'the same as ssh' },
   {
@@ -136,7 +136,7 @@ function unanswered(missing: readonly Question[]): DeployError {
   const flags = missing.map(({ option }) => `--${option}`)
   return usageError(
     `${flags.join(', ')} ${flags.length === 1 ? 'is' : 'are'} missing, and there is no terminal for questions`,
-    "etcd-deploy init --cluster prod --etcd 3.6.16 --nodes '10.0.0.1 10.0.0.2 10.0.0.3'",
+    "etcd-deploy init --cluster prod --etcd 3.6.17 --nodes '10.0.0.1 10.0.0.2 10.0.0.3'",
   )
 }
 

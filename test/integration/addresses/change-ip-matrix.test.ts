@@ -25,7 +25,7 @@ const cells = coveringRows(factors, () => true, seededRandom(1)).map((row) => ({
 }))
 
 /** The other files move the members of three, with TLS. */
-const usual = { version: '3.6.16', mode: 'off' as const, members: 1 }
+const usual = { version: '3.6.17', mode: 'off' as const, members: 1 }
 
 describe.each(cases<(typeof cells)[number]>([usual], cells))(
   'etcd $version, TLS $mode, $members members',

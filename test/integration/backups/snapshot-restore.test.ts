@@ -61,7 +61,7 @@ describe('a cluster with a separate directory for its log', () => {
   let site: Site
   let file: string
 
-  beforeAll(async () => void ({ site, file } = await siteWithSnapshot('3.6.16', { paths: wal })))
+  beforeAll(async () => void ({ site, file } = await siteWithSnapshot('3.6.17', { paths: wal })))
   afterAll(() => site.remove())
 
   test('a restore is refused while the cluster exists', async () => {
@@ -108,7 +108,7 @@ describe('a cluster with a separate directory for its log', () => {
   })
 })
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.7.3']))(
+test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.7.4']))(
   '%s: restores a snapshot after down',
   async (version) => {
     const { site, file } = await siteWithSnapshot(version)

@@ -23,8 +23,8 @@ import { cases } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
 const releases = cases(
-  ready.filter(({ version }) => version === '3.6.16'),
-  ready.filter(({ version }) => version !== '3.6.16'),
+  ready.filter(({ version }) => version === '3.6.17'),
+  ready.filter(({ version }) => version !== '3.6.17'),
 )
 const names = ['node1', 'node2', 'node3']
 const notBefore = new Date(Date.now() - 300_000)

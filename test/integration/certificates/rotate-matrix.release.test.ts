@@ -9,7 +9,7 @@ import { differing, servedSerials, startTimes } from '../support/served-certific
 import { newSite } from '../support/site.ts'
 import { summaryOf, stoppedMembers, eventText } from '../support/run-events.ts'
 
-const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.16', '3.7.3']
+const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.17', '3.7.4']
 const cells = versions.flatMap((version) => [3, 5].map((members) => [version, members] as const))
 const { skipped } = await prepareReleases()
 const gaps: string[] = []

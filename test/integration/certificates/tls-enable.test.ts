@@ -12,11 +12,11 @@ import { newSite, type Site } from '../support/site.ts'
 import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
 import { cases } from '../support/tier.ts'
 
-const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.16')
+const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.17')
 
-describe.each(cases(['3.6.16'], otherVersions))('etcd %s', (version) => {
+describe.each(cases(['3.6.17'], otherVersions))('etcd %s', (version) => {
   const hosts: NodeName[] =
-    version !== '3.6.16' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
+    version !== '3.6.17' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
   let site: Site
 
   beforeAll(async () => {

@@ -9,10 +9,10 @@ test.runIf(currentSuite() !== defaultSuite)('upgrade works between two releases 
   const server = await startReleaseServer()
   onTestFinished(() => server.close())
   const nodes = ['node1', 'node2', 'node3'] as const
-  const site = await siteWith(':', { nodes, version: '3.6.16', binaries: { mirror: server.mirror } })
+  const site = await siteWith(':', { nodes, version: '3.6.17', binaries: { mirror: server.mirror } })
   await expectDone(site.run('up'))
   await typed('sudo etcdctl put a kept')
-  await expectDone(site.run(['upgrade', '3.7.3', '--yes']))
-  for (const host of nodes) expect(await versionOn(host), host).toBe('3.7.3')
+  await expectDone(site.run(['upgrade', '3.7.4', '--yes']))
+  for (const host of nodes) expect(await versionOn(host), host).toBe('3.7.4')
   expect(await typed('sudo etcdctl get a --print-value-only')).toBe('kept\n')
 })

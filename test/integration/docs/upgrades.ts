@@ -11,22 +11,22 @@ export function upgrades(site: Site): Record<string, Followed> {
   return {
     'docs/upgrades.md': {
       steps: {
-        'etcd-deploy upgrade 3.6.16': {
+        'etcd-deploy upgrade 3.6.17': {
           ...agreed,
-          before: () => withVersion(site, '3.5.35'),
-          after: () => expectRelease('3.6.16'),
+          before: () => withVersion(site, '3.5.36'),
+          after: () => expectRelease('3.6.17'),
         },
-        'etcd-deploy upgrade 3.5.35': {
+        'etcd-deploy upgrade 3.5.36': {
           ...agreed,
-          before: async () => site.edit({ binaries: { file: (await oneRelease('3.5.35')).tarball } }),
+          before: async () => site.edit({ binaries: { file: (await oneRelease('3.5.36')).tarball } }),
           after: async () => {
-            await expectRelease('3.5.35')
-            site.edit({ binaries: { file: (await oneRelease('3.6.16')).tarball } })
+            await expectRelease('3.5.36')
+            site.edit({ binaries: { file: (await oneRelease('3.6.17')).tarball } })
           },
         },
         'etcd-deploy upgrade': {
-          before: async () => site.edit({ version: '3.6.16' }),
-          after: ({ stderr }) => expect(stderr).toContain('every member runs etcd 3.6.16'),
+          before: async () => site.edit({ version: '3.6.17' }),
+          after: ({ stderr }) => expect(stderr).toContain('every member runs etcd 3.6.17'),
         },
       },
     },

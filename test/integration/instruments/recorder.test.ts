@@ -14,10 +14,10 @@ const tarballOf = (wanted: string): string => ready.find(({ version }) => versio
 /** The oldest release, the newest and one between cover each generation of etcd's server. */
 const kinds = cases(
   [
-    ['3.6.16', 'off'],
-    ['3.6.16', 'mutual with auth'],
+    ['3.6.17', 'off'],
+    ['3.6.17', 'mutual with auth'],
   ],
-  ['3.3.25', '3.5.30', '3.7.3'].filter(tarballOf).map((version) => [version, 'mutual']),
+  ['3.3.25', '3.5.30', '3.7.4'].filter(tarballOf).map((version) => [version, 'mutual']),
 )
 
 let cluster: LoopbackCluster | undefined
@@ -54,7 +54,7 @@ test.each(kinds)(
 )
 
 test('the recorder detects the loss if two of three members start again without their data', async () => {
-  cluster = await startLoopbackCluster(tarballOf('3.6.16'))
+  cluster = await startLoopbackCluster(tarballOf('3.6.17'))
   const { endpoints, kill, wipe, start } = cluster
   const recorder = await startRecorder({ endpoints })
   await sleep(500)

@@ -32,8 +32,8 @@ describe('a cluster whose hosts alone know the password of root', { timeout: 600
   })
 
   test.runIf(isReleaseRun)('gets another release and another address', async () => {
-    site.edit({ binaries: { file: await tarballOf('3.7.3') } })
-    await run('upgrade', '3.7.3', '--yes')
+    site.edit({ binaries: { file: await tarballOf('3.7.4') } })
+    await run('upgrade', '3.7.4', '--yes')
     await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
     await run('change-ip', 'node2', otherAddress('node2'), ...yes)
   })

@@ -49,7 +49,7 @@ test('it renews, delivers and defragments, but applies nothing of an edited inve
   const { node3: _, ...nodes } = applied.nodes
   const moved = { ...app, deliver: { to: ['node1'], directory: '/etc/app/tls' } }
   site.edit({
-    version: '3.7.3',
+    version: '3.7.4',
     nodes,
     tls: { sans: ['new.example'], clients: { app: moved, other: { cn: 'other' } } },
   })

@@ -8,7 +8,7 @@ import { newSite, type Site } from '../support/site.ts'
 import { expectDone, eventText, problemText } from '../support/run-events.ts'
 import { cases } from '../support/tier.ts'
 
-const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.16')
+const otherVersions = wantedReleases.map((each): string => each.version).filter((each) => each !== '3.6.17')
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 
@@ -73,7 +73,7 @@ describe('the inventory gives node1 the address of node3', () => {
   })
 })
 
-describe.each(cases(['3.6.16'], otherVersions).map((version) => ({ version })))(
+describe.each(cases(['3.6.17'], otherVersions).map((version) => ({ version })))(
   'etcd $version lists a dead member beside its replacement of the same name',
   ({ version }) => {
     const four: NodeName[] = [...hosts, 'node4']

@@ -36,7 +36,7 @@ async function compactAll(): Promise<void> {
   await hostOutput('node1', `etcdctl compact --physical ${revision}`)
 }
 
-for (const version of cases(['3.6.16'], ['3.4.23', '3.5.30', '3.7.3']))
+for (const version of cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))
   test(`${version}: a damaged member is named and replaced, and the alarm ends`, long, async () => {
     // The periodic check misses the damage after a compaction of all revisions, which the other check needs.
     const compacts = atLeast(version, '3.6')
@@ -85,7 +85,7 @@ test('without a majority, the user chooses the data', long, async () => {
 })
 
 test('with the settings of init, a damaged member does not start', long, async () => {
-  site = await newCluster(hosts, { settings: initialSettings('3.6.16') })
+  site = await newCluster(hosts, { settings: initialSettings('3.6.17') })
   const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await clientsOf(site)) })
   const whileWriting = await deepStatus()
   await recorder.stop()

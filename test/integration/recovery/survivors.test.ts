@@ -102,7 +102,7 @@ test(
   },
 )
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.30', '3.7.3']))(
+test.for(cases([], ['3.3.25', '3.4.23', '3.5.30', '3.7.4']))(
   'etcd %s: a crashed survivor applies its log first',
   long,
   async (version) => {

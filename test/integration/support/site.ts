@@ -30,7 +30,7 @@ export interface SiteOptions extends Partial<Omit<Inventory, 'nodes'>> {
   from?: Site
 }
 
-const testVersion = '3.6.16'
+const testVersion = '3.6.17'
 
 export async function newSite({ nodes, user = 'deploy', from, ...keys }: SiteOptions): Promise<Site> {
   const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-test-'))

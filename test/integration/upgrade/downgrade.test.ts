@@ -38,14 +38,14 @@ function environmentOn(host: NodeName): Promise<string> {
 }
 
 test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
-  await begunWith('3.7.3')
+  await begunWith('3.7.4')
   expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
   site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
-  expect(await refusalOf('3.6.16')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
-  site.edit({ settings: initialSettings('3.7.3'), version: '3.6.16' })
+  expect(await refusalOf('3.6.17')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
+  site.edit({ settings: initialSettings('3.7.4'), version: '3.6.17' })
   expect(await refusalOf()).toMatch(/^exit 3: [^]*if the inventory is outdated/)
-  site.edit({ version: '3.7.3' })
-  for (const release of ['3.6.16', '3.5.30']) {
+  site.edit({ version: '3.7.4' })
+  for (const release of ['3.6.17', '3.5.30']) {
     const { leader } = await leadership('node1')
     const run = await changeRelease(site, release, load)
     expect(notesOf(run)).toContain('snapshot saved')
@@ -57,7 +57,7 @@ test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async ()
     expect(await site.run(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('fixed in 3.5.33') })
 })
 
-const cancelled = cases([{ from: '3.6.16', to: '3.5.30' }], [{ from: '3.7.3', to: '3.6.16' }])
+const cancelled = cases([{ from: '3.6.17', to: '3.5.30' }], [{ from: '3.7.4', to: '3.6.17' }])
 
 for (const { from, to } of cancelled)
   test(`a downgrade from ${from} that fails at the last member is cancelled`, long, async () => {

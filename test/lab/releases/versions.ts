@@ -1,5 +1,5 @@
 /**
- * One exact version for each supported minor version, and two for 3.5, so that a test means the same on every machine. `suite` is the
+ * One exact version for each supported minor version, and three for 3.5, so that a test means the same on every machine. `suite` is the
  * Debian release with this version. Without internet, 3.3 and 3.4 are only available there, because the Go module proxy lacks them.
  */
 export const wantedReleases = [
@@ -7,8 +7,9 @@ export const wantedReleases = [
   { version: '3.4.23', suite: 'bookworm' },
   { version: '3.5.16', suite: 'trixie' },
   { version: '3.5.30', suite: 'sid' },
-  { version: '3.6.16' },
-  { version: '3.7.3' },
+  { version: '3.5.36' },
+  { version: '3.6.17' },
+  { version: '3.7.4' },
 ] as const satisfies { version: string; suite?: string }[]
 
 export const architecture = process.arch === 'arm64' ? 'arm64' : 'amd64'

@@ -10,7 +10,7 @@ import { openWeb, type Web } from '../../../src/binaries/download.ts'
 import { failure } from './failure.ts'
 import { closedServer, release, serve, serveFiles, sha256, temporaryFolder } from './fakes.ts'
 
-const tarball = release('3.6.16')
+const tarball = release('3.6.17')
 
 beforeEach(() => {
   for (const name of ['http_proxy', 'HTTP_PROXY', 'https_proxy', 'HTTPS_PROXY']) vi.stubEnv(name, undefined)

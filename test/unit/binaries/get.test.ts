@@ -13,7 +13,7 @@ import type { BinarySource } from '../../../src/inventory/model.ts'
 import { failure } from './failure.ts'
 import { amd64, arm64, elf, release, serve, serveFiles, sha256, tar, temporaryFolder, type Packed } from './fakes.ts'
 
-const version = '3.6.16'
+const version = '3.6.17'
 const file = `etcd-v${version}-linux-amd64.tar.gz`
 const path = `/v${version}/${file}`
 const sumsPath = `/v${version}/SHA256SUMS`
@@ -360,12 +360,12 @@ describe('files of the user', () => {
 
   test('programs are refused if their version differs from the inventory', async () => {
     const folder = await temporaryFolder()
-    for (const name of ['etcd', 'etcdctl']) await writeFile(join(folder, name), elf(amd64, name, '3.7.3'))
+    for (const name of ['etcd', 'etcdctl']) await writeFile(join(folder, name), elf(amd64, name, '3.7.4'))
     const cache = await temporaryFolder()
     const ofFolder = await failure(get({ kind: 'folder', path: folder }, cache))
     expect(ofFolder.message).toBe(`etcd is not etcd ${version}, the wanted version`)
     const path = join(folder, 'etcd.tar.gz')
-    await writeFile(path, release('3.7.3'))
+    await writeFile(path, release('3.7.4'))
     expect((await failure(get({ kind: 'file', path }, cache))).message).toBe(ofFolder.message)
     expect(await readdir(cache)).toEqual([])
   })

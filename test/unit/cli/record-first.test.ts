@@ -17,7 +17,7 @@ vi.mock('../../../src/host/connect.ts')
 
 const inventory = `export default {
   cluster: 'prod',
-  version: '3.6.16',
+  version: '3.6.17',
   tls: { mode: 'off' },
   binaries: { installed: '/usr/bin' },
   nodes: {

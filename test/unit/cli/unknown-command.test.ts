@@ -34,7 +34,7 @@ test.each([
   ['statsu', 'statsu', 'etcd-deploy status', 'etcd-deploy'],
   ['cert list --help', 'cert', 'etcd-deploy certs', 'etcd-deploy'],
   ['defrag', 'defrag', 'etcd-deploy space', 'etcd-deploy'],
-  ['downgrade 3.5.35', 'downgrade', 'etcd-deploy upgrade', 'etcd-deploy'],
+  ['downgrade 3.5.36', 'downgrade', 'etcd-deploy upgrade', 'etcd-deploy'],
   ['revok', 'revok', 'etcd-deploy certs revoke', 'etcd-deploy'],
 ])('suggests a command for "%s"', async (line, word, suggested, group) => {
   expect(await stderrLines(line)).toEqual([

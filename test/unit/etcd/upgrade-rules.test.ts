@@ -2,30 +2,30 @@ import { expect, test } from 'vitest'
 import { needsFreshSnapshots, refuseStep } from '../../../src/etcd/releases/upgrade-rules.ts'
 
 test.each([
-  ['3.5.16', '3.5.35'],
-  ['3.5.35', '3.5.16'],
+  ['3.5.16', '3.5.36'],
+  ['3.5.36', '3.5.16'],
   ['3.3.25', '3.4.23'],
   ['3.4.23', '3.5.16'],
-  ['3.5.32', '3.6.16'],
-  ['3.6.11', '3.7.3'],
-  ['3.7.3', '3.6.16'],
-  ['3.6.16', '3.5.35'],
+  ['3.5.32', '3.6.17'],
+  ['3.6.11', '3.7.4'],
+  ['3.7.4', '3.6.17'],
+  ['3.6.17', '3.5.36'],
 ])('an upgrade from %s to %s is supported', (from, to) => {
   expect(refuseStep(from, to)).toBeUndefined()
 })
 
 test.each([
-  ['3.7.3', '3.5.35', /more than one minor release/, /first downgrade to a release of 3\.6/],
-  ['3.5.35', '3.4.23', /cannot downgrade/, /snapshot restore/],
+  ['3.7.4', '3.5.36', /more than one minor release/, /first downgrade to a release of 3\.6/],
+  ['3.5.36', '3.4.23', /cannot downgrade/, /snapshot restore/],
   [
-    '3.5.35',
-    '3.7.3',
+    '3.5.36',
+    '3.7.4',
     /more than one minor release/,
     /first upgrade to 3\.6\.11 or newer: etcd-deploy upgrade 3\.6\.11/,
   ],
-  ['3.3.25', '3.7.3', /more than one minor release/, /first upgrade to 3\.4/],
-  ['3.5.31', '3.6.16', /bugs that affect the upgrade to 3\.6/, /upgrade 3\.5\.32/],
-  ['3.6.10', '3.7.3', /bugs that affect the upgrade to 3\.7/, /upgrade 3\.6\.11/],
+  ['3.3.25', '3.7.4', /more than one minor release/, /first upgrade to 3\.4/],
+  ['3.5.31', '3.6.17', /bugs that affect the upgrade to 3\.6/, /upgrade 3\.5\.32/],
+  ['3.6.10', '3.7.4', /bugs that affect the upgrade to 3\.7/, /upgrade 3\.6\.11/],
 ])('an upgrade from %s to %s is refused', (from, to, message, next) => {
   expect(refuseStep(from, to)).toEqual({
     message: expect.stringMatching(message) as string,
@@ -34,8 +34,8 @@ test.each([
 })
 
 test('an upgrade to another minor version needs fresh snapshots from 3.5 on', () => {
-  expect(needsFreshSnapshots('3.4.23', '3.5.35')).toBe(false)
-  expect(needsFreshSnapshots('3.5.16', '3.5.35')).toBe(false)
-  expect(needsFreshSnapshots('3.5.35', '3.6.16')).toBe(true)
-  expect(needsFreshSnapshots('3.6.16', '3.7.3')).toBe(true)
+  expect(needsFreshSnapshots('3.4.23', '3.5.36')).toBe(false)
+  expect(needsFreshSnapshots('3.5.16', '3.5.36')).toBe(false)
+  expect(needsFreshSnapshots('3.5.36', '3.6.17')).toBe(true)
+  expect(needsFreshSnapshots('3.6.17', '3.7.4')).toBe(true)
 })

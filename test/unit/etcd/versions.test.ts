@@ -11,14 +11,14 @@ import {
 
 describe('exact versions', () => {
   test.each([
-    ['3.6.16', '3.6.16'],
-    ['v3.6.16', '3.6.16'],
+    ['3.6.17', '3.6.17'],
+    ['v3.6.17', '3.6.17'],
     [' 3.3.0 ', '3.3.0'],
   ])('%j means %s', (text, version) => {
     expect(parseVersion(text)).toBe(version)
   })
 
-  test.each(['3.6', '3', '3.6.x', '^3.6.1', '3.6.0-rc.1', '3.06.1', 'vv3.6.1', 'latest', '3.6.16.1', ''])(
+  test.each(['3.6', '3', '3.6.x', '^3.6.1', '3.6.0-rc.1', '3.06.1', 'vv3.6.1', 'latest', '3.6.17.1', ''])(
     '%j is not an exact version',
     (text) => {
       expect(parseVersion(text)).toBeUndefined()
@@ -27,8 +27,8 @@ describe('exact versions', () => {
 })
 
 test('versions are compared by number, not as text', () => {
-  const sorted = ['3.4.23', '3.10.0', '3.4.3', '3.6.16', '3.5.35'].toSorted(compareVersions)
-  expect(sorted).toEqual(['3.4.3', '3.4.23', '3.5.35', '3.6.16', '3.10.0'])
+  const sorted = ['3.4.23', '3.10.0', '3.4.3', '3.6.17', '3.5.36'].toSorted(compareVersions)
+  expect(sorted).toEqual(['3.4.3', '3.4.23', '3.5.36', '3.6.17', '3.10.0'])
   expect(atLeast('3.5.0', '3.5')).toBe(true)
   expect(atLeast('3.4.45', '3.5')).toBe(false)
   expect(minorSeries('3.10.2')).toBe('3.10')
@@ -36,7 +36,7 @@ test('versions are compared by number, not as text', () => {
 
 describe('the version of an inventory', () => {
   test.each([3.6, undefined, null, '3.6', '3.x'])('%j is rejected with an example', (value) => {
-    expect(checkVersion(value)).toMatchObject({ next: expect.stringContaining('3.6.16') })
+    expect(checkVersion(value)).toMatchObject({ next: expect.stringContaining('3.6.17') })
   })
 
   test('versions below 3.3 are not supported', () => {
@@ -58,7 +58,7 @@ describe('releases that the maintainers warn of', () => {
     expect(releaseAdvice(version).join('\n')).toContain(reason)
   })
 
-  test.each(['3.5.6', '3.5.35', '3.6.4', '3.6.16', '3.7.0', '3.7.3'])('%s causes no warning', (version) => {
+  test.each(['3.5.6', '3.5.36', '3.6.4', '3.6.17', '3.7.0', '3.7.4'])('%s causes no warning', (version) => {
     expect(releaseAdvice(version)).toEqual([])
   })
 })

@@ -5,7 +5,7 @@ const node = (parts: Record<string, unknown>) => withNode({ address: '10.0.0.2',
 
 describe('unknown keys', () => {
   test.each<[string, unknown, string]>([
-    ['at the top level', minimal({ verison: '3.6.16' }), 'verison: unknown key; did you mean version?'],
+    ['at the top level', minimal({ verison: '3.6.17' }), 'verison: unknown key; did you mean version?'],
     ['deep in a node', node({ ssh: { prot: 22 } }), 'nodes.node2.ssh.prot: unknown key; did you mean port?'],
     ['in a node', node({ adress: '10.0.0.9' }), 'nodes.node2.adress: unknown key; did you mean address?'],
     ['in tls', minimal({ tls: { leafdays: 30 } }), 'tls.leafdays: unknown key; did you mean leafDays?'],
@@ -76,12 +76,12 @@ describe('invalid values', () => {
     [
       'a number instead of the inventory',
       7,
-      "the inventory: is a number; write a record in braces, for example { cluster: 'prod', version: '3.6.16', nodes: { node1: { address: '10.0.0.1' } } }",
+      "the inventory: is a number; write a record in braces, for example { cluster: 'prod', version: '3.6.17', nodes: { node1: { address: '10.0.0.1' } } }",
     ],
     [
       'null instead of the inventory',
       null,
-      "the inventory: is null; write a record in braces, for example { cluster: 'prod', version: '3.6.16', nodes: { node1: { address: '10.0.0.1' } } }",
+      "the inventory: is null; write a record in braces, for example { cluster: 'prod', version: '3.6.17', nodes: { node1: { address: '10.0.0.1' } } }",
     ],
     ['an empty record of nodes', minimal({ nodes: {} }), 'nodes: is empty: a cluster has at least one member'],
     [
@@ -127,12 +127,12 @@ describe('invalid values', () => {
     [
       'a version that is too old',
       minimal({ version: '3.2.32' }),
-      'version: etcd 3.2.32 is older than 3.3, the oldest that is supported; give an exact version, for example 3.6.16',
+      'version: etcd 3.2.32 is older than 3.3, the oldest that is supported; give an exact version, for example 3.6.17',
     ],
     [
       'a version without its patch number',
       minimal({ version: '3.6' }),
-      'version: "3.6" is not an exact etcd version; give an exact version, for example 3.6.16',
+      'version: "3.6" is not an exact etcd version; give an exact version, for example 3.6.17',
     ],
     [
       'a mistyped TLS mode',
@@ -188,7 +188,7 @@ describe('invalid values', () => {
     [
       'a version without quotes',
       minimal({ version: 3.6 }),
-      "version: is a number; write text in quotes, for example '3.6.16'",
+      "version: is a number; write text in quotes, for example '3.6.17'",
     ],
     [
       'NaN instead of a number',
@@ -625,7 +625,7 @@ describe('settings', () => {
       /^settings\.data-dir: is set by etcd-deploy itself; .*paths/,
     ],
     ['a dangerous flag', { 'unsafe-no-fsync': true }, /^settings\.unsafe-no-fsync: is refused: /],
-    ['a flag that this version no longer has', { 'enable-v2': true }, /^settings\.enable-v2: is not in etcd 3\.6\.16/],
+    ['a flag that this version no longer has', { 'enable-v2': true }, /^settings\.enable-v2: is not in etcd 3\.6\.17/],
     [
       'an election timeout that is too short',
       { 'heartbeat-interval': 300 },
@@ -681,7 +681,7 @@ test('reports all problems at once, also those between values', () => {
     node3: { adress: '10.0.0.3' },
   }
   const settings = { 'data-dir': '/data' }
-  expect(refusals({ cluster: 'prod', version: '3.6.16', nodes, settings, tls: { mode: 'on' } })).toEqual([
+  expect(refusals({ cluster: 'prod', version: '3.6.17', nodes, settings, tls: { mode: 'on' } })).toEqual([
     'nodes.node1.ssh.prot: unknown key; did you mean port?',
     'nodes.node3.adress: unknown key; did you mean address?',
     'tls.mode: "on" is not one of mutual, server, off; did you mean off?',

@@ -19,7 +19,7 @@ test('the smallest inventory gets every default', () => {
   const cluster = resolved(minimal())
   expect(cluster).toMatchObject({
     name: 'prod',
-    version: '3.6.16',
+    version: '3.6.17',
     binaries: { kind: 'official' },
     tls: {
       mode: 'mutual',

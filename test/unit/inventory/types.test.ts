@@ -10,7 +10,7 @@ test('the schema and the public type accept the same inventories', () => {
 })
 
 test('the compiler rejects the same mistakes as the loader', () => {
-  const rest = { cluster: 'a', version: '3.6.16', nodes: {} }
+  const rest = { cluster: 'a', version: '3.6.17', nodes: {} }
   // @ts-expect-error a mistyped key
   defineInventory({ ...rest, nodes: { node1: { adress: '10.0.0.1' } } })
   // @ts-expect-error a literal secret

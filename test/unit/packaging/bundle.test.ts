@@ -24,7 +24,7 @@ test('the program runs without node_modules', async () => {
   writeFileSync(
     inventory,
     `import { defineInventory } from 'etcd-deploy'
-export default defineInventory({ cluster: 'prod', version: '3.6.16', nodes: { a: { address: '10.0.0.1' } } })\n`,
+export default defineInventory({ cluster: 'prod', version: '3.6.17', nodes: { a: { address: '10.0.0.1' } } })\n`,
   )
   const program = join(installed, 'bin/etcd-deploy.js')
   const { stdout } = await run(process.execPath, [program, 'inventory', '--json', inventory], { cwd: installed })

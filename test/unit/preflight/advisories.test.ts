@@ -24,7 +24,7 @@ test('a running release causes one warning with the release that fixes all its b
   const hosts = new Map(
     of.nodes.map(({ name }) => [name, host(of, name, { etcd: etcd(of, name, {}, { version: '3.6.3' }) })]),
   )
-  const problems = releaseProblems('3.6.16', { hosts })
+  const problems = releaseProblems('3.6.17', { hosts })
   expect(problems).toMatchObject([{ warning: true, error: { message: expect.stringContaining('3.6.3') } }])
   expect(problems[0]?.error.next.at(-1)).toContain('etcd-deploy upgrade 3.6.14')
 })

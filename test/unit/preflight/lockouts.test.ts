@@ -8,8 +8,8 @@ const authOf = (users: object) => cluster({ tls: { mode: 'mutual' }, auth: { rol
 const patroni = { patroni: { roles: [] } }
 
 test.each([
-  ['Patroni by its name', patroni, '3.5.16', '3.5.35', /user patroni: .*4\.1\.1/],
-  ['Patroni by its keys', { meta: { roles: ['db'] } }, '3.5.16', '3.6.16', /user meta: .*4\.1\.1/],
+  ['Patroni by its name', patroni, '3.5.16', '3.5.36', /user patroni: .*4\.1\.1/],
+  ['Patroni by its keys', { meta: { roles: ['db'] } }, '3.5.16', '3.6.17', /user meta: .*4\.1\.1/],
   ['kube-apiserver without the role root', { kube: { roles: ['k8s'] } }, '3.6.8', '3.6.9', /user kube: .*role root/],
 ])('warns of %s', (_, users, from, to, message) => {
   const problems = lockoutProblems(authOf(users), from, to)
@@ -17,10 +17,10 @@ test.each([
 })
 
 test.each([
-  ['the present release is as strict', patroni, '3.5.30', '3.6.16'],
+  ['the present release is as strict', patroni, '3.5.30', '3.6.17'],
   ['the new release is not stricter', patroni, '3.4.23', '3.5.16'],
-  ['the user only reads the keys of Patroni', { dashboard: { roles: ['viewer'] } }, '3.5.16', '3.5.35'],
-  ['kube-apiserver has the role root', { apiserver: { roles: ['root'] } }, '3.5.16', '3.5.35'],
+  ['the user only reads the keys of Patroni', { dashboard: { roles: ['viewer'] } }, '3.5.16', '3.5.36'],
+  ['kube-apiserver has the role root', { apiserver: { roles: ['root'] } }, '3.5.16', '3.5.36'],
 ])('does not warn if %s', (_, users, from, to) => {
   expect(lockoutProblems(authOf(users), from, to)).toEqual([])
 })

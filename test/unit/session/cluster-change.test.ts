@@ -12,7 +12,7 @@ import { cluster } from '../observe/samples.ts'
 const of = cluster()
 
 test.each<[string, ClusterChange, string, object]>([
-  ['upgrade', upgrading, 'installed 3.6.16\n', { upgrade: { installed: '3.6.16' } }],
+  ['upgrade', upgrading, 'installed 3.6.17\n', { upgrade: { installed: '3.6.17' } }],
   ['recovery', { probes: [recoveryProbe] }, 'tool nft\n', { recovery: { tools: ['nft'] } }],
 ])('the probe %s of a change runs, and sets its field of the host', (name, change, stdout, fields) => {
   const { signal } = new AbortController()

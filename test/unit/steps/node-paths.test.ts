@@ -39,7 +39,7 @@ const deployed = all((name) =>
   host(of, name, {
     files: new Map([`/data/${name}/member`, `/data/${name}/member/snap`].map((path) => [path, folder])),
     walEntries: ['member'],
-    upgrade: { snapshotIndex: 0n, waiting: '3.6.16', installed: '3.6.16', freeKiB: Infinity },
+    upgrade: { snapshotIndex: 0n, waiting: '3.6.17', installed: '3.6.17', freeKiB: Infinity },
   }),
 )
 const withoutNode3 = all((name) => ({

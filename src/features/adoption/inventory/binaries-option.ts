@@ -24,7 +24,7 @@ export function withBinaries(raw: Raw, binaries: unknown): Raw {
 /** An inventory for checks before the cluster is known. Like the real one, it leaves the name `etcdctl` to the host's own program. */
 export const standIn = {
   cluster: 'found',
-  version: '3.6.16',
+  version: '3.6.17',
   nodes: { node1: { address: '192.0.2.1' } },
   service: { name: 'etcd-found' },
 }

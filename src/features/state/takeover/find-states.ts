@@ -27,7 +27,7 @@ export interface Found {
 export async function findStates(takeover: Takeover, address: string, sudo: string | undefined): Promise<Found> {
   const { host, port } = parseJump(address)
   const login = await loginOf(takeover, address, sudo)
-  const only = { cluster: 'found', version: '3.6.16', nodes: { host: { address: host } } }
+  const only = { cluster: 'found', version: '3.6.17', nodes: { host: { address: host } } }
   const first = await firstState(
     takeover,
     host,
@@ -121,7 +121,7 @@ async function loginOf({ options }: Takeover, address: string, sudo: string | un
     return found.kind === 'wrong' ? found.problems : []
   }
   const context = { file: place(), ask: undefined, problemsOf, print: () => {} }
-  const raw = await answersOf({ ...given, cluster: 'found', etcd: '3.6.16', nodes: host }, context)
+  const raw = await answersOf({ ...given, cluster: 'found', etcd: '3.6.17', nodes: host }, context)
   return (raw['ssh'] ?? {}) as Raw
 }
 

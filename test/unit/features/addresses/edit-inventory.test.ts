@@ -26,7 +26,7 @@ async function edited(node2: string): Promise<{ outcome: string; text: string; s
   const text = `const { old } = { old: '10.0.0.2' }
 export default {
   cluster: 'prod',
-  version: '3.6.16',
+  version: '3.6.17',
   nodes: { node1: { address: '10.0.0.1' }, node2: ${node2} },
 }
 `

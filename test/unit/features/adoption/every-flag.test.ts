@@ -69,7 +69,7 @@ const subjects: [RegExp, RegExp][] = [
   [/^config-file$/, /configuration file/],
 ]
 
-test.each(['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.16', '3.7.3'])(
+test.each(['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.17', '3.7.4'])(
   'each setting of etcd %s is kept or reported',
   { timeout: 60_000 },
   async (version) => {

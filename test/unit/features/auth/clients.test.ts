@@ -51,7 +51,7 @@ test.each([
   ['etcdctl', 'export ETCDCTL_USER=db\n# '],
 ] as const)('the settings of %s have the user and the placeholder', (program, text) => {
   expect(
-    clientSettings(program, { endpoints: ['http://a:2379'], user: 'db', password: 'PASSWORD' }, '3.6.16'),
+    clientSettings(program, { endpoints: ['http://a:2379'], user: 'db', password: 'PASSWORD' }, '3.6.17'),
   ).toContain(text)
 })
 

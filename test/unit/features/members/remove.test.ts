@@ -22,7 +22,7 @@ vi.mock('../../../../src/host/connect.ts')
 const node = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: string): string => `export default {
   cluster: 'prod',
-  version: '3.6.16',
+  version: '3.6.17',
   tls: { mode: 'off' },
   binaries: { installed: '/usr/bin' },
   nodes: {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { needsEnableV2, v2Problem } from '../../../../src/features/upgrade/v2-keys.ts'
 import { cluster, host, reading } from '../../observe/samples.ts'
 
-const way = { from: '3.5.35', to: '3.6.16' }
+const way = { from: '3.5.36', to: '3.6.17' }
 
 test.each([
   ['v2 stored /a\n', 'still contains keys of the v2 API'],

@@ -13,13 +13,13 @@ import { desiredState } from '../../desired/samples.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 import { formed } from '../../steps/quorum-states.ts'
 
-const [lower, higher] = [cluster({ version: '3.5.35' }), cluster({ version: '3.6.16' })]
+const [lower, higher] = [cluster({ version: '3.5.36' }), cluster({ version: '3.6.17' })]
 const states: Record<string, Partial<EndpointStatus>> = {
-  high: { version: '3.6.16', storageVersion: '3.6.0' },
-  upgraded: { version: '3.6.16', storageVersion: '3.5.0' },
-  enabled: { version: '3.6.16', storageVersion: '3.6.0', downgradeTo: '3.5.0' },
-  converted: { version: '3.6.16', storageVersion: '3.5.0', downgradeTo: '3.5.0' },
-  low: { version: '3.5.35', storageVersion: undefined },
+  high: { version: '3.6.17', storageVersion: '3.6.0' },
+  upgraded: { version: '3.6.17', storageVersion: '3.5.0' },
+  enabled: { version: '3.6.17', storageVersion: '3.6.0', downgradeTo: '3.5.0' },
+  converted: { version: '3.6.17', storageVersion: '3.5.0', downgradeTo: '3.5.0' },
+  low: { version: '3.5.36', storageVersion: undefined },
 }
 
 function members(words: string): ObservedState {
@@ -59,9 +59,9 @@ test('only the way to the higher release cancels a downgrade', () => {
 
 test('a recorded downgrade can be turned back and forth while both releases run', () => {
   const way = wayRecorded({ args: wayArguments(wayTo(lower, members('high high high'))!) })
-  expect(way).toEqual({ from: '3.6.16', to: '3.5.35', downgrade: 'begun' })
+  expect(way).toEqual({ from: '3.6.17', to: '3.5.36', downgrade: 'begun' })
   const back = turned(way, higher, members('low low converted'))
-  expect(back).toEqual({ from: '3.5.35', to: '3.6.16', downgrade: 'cancelled' })
+  expect(back).toEqual({ from: '3.5.36', to: '3.6.17', downgrade: 'cancelled' })
   expect(turned(back!, lower, members('low low converted'))).toEqual(way)
   expect(turned(way, higher, members('low low low'))).toBeUndefined()
 })

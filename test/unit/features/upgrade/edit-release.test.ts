@@ -28,23 +28,23 @@ const gate = "{ 'feature-gates': { InitialCorruptCheck: true } }"
 const computed = `Object.freeze(${oldFlag})`
 
 test.each([
-  ['3.5.35', '3.6.16', [oldFlag], [gate]],
-  ['3.6.16', '3.7.3', [oldFlag], [gate]],
-  ['3.6.15', '3.6.16', [oldFlag], [oldFlag]],
-  ['3.7.3', '3.6.16', [gate], [gate]],
-  ['3.6.16', '3.5.35', [gate], [oldFlag]],
-  ['3.6.16', '3.5.35', ["{ 'feature-gates': 'InitialCorruptCheck=true' }"], [oldFlag]],
-  ['3.6.16', '3.5.35', ["{ 'corrupt-check-time': '1h' }"], ["{ 'experimental-corrupt-check-time': '1h' }"]],
-  ['3.5.35', '3.6.16', [computed], [computed]],
+  ['3.5.36', '3.6.17', [oldFlag], [gate]],
+  ['3.6.17', '3.7.4', [oldFlag], [gate]],
+  ['3.6.15', '3.6.17', [oldFlag], [oldFlag]],
+  ['3.7.4', '3.6.17', [gate], [gate]],
+  ['3.6.17', '3.5.36', [gate], [oldFlag]],
+  ['3.6.17', '3.5.36', ["{ 'feature-gates': 'InitialCorruptCheck=true' }"], [oldFlag]],
+  ['3.6.17', '3.5.36', ["{ 'corrupt-check-time': '1h' }"], ["{ 'experimental-corrupt-check-time': '1h' }"]],
+  ['3.5.36', '3.6.17', [computed], [computed]],
   [
-    '3.5.35',
-    '3.6.16',
+    '3.5.36',
+    '3.6.17',
     [oldFlag, "{ 'experimental-compact-hash-check-enabled': false }"],
     [gate, "{ 'feature-gates': { CompactHashCheck: false, InitialCorruptCheck: true } }"],
   ],
   [
-    '3.6.16',
-    '3.5.35',
+    '3.6.17',
+    '3.5.36',
     [gate, "{ 'feature-gates': { CompactHashCheck: true } }"],
     [oldFlag, "{ 'experimental-compact-hash-check-enabled': true, 'experimental-initial-corrupt-check': false }"],
   ],
@@ -54,11 +54,11 @@ test.each([
 
 test('a setting that the lower release has under no name is rejected', async () => {
   const settings = ["{ 'feature-gates': { CompactHashCheck: true } }"]
-  await expect(edited('3.6.16', '3.5.4', settings)).rejects.toThrow(/feature-gates.*is not in etcd 3\.5\.4/)
+  await expect(edited('3.6.17', '3.5.4', settings)).rejects.toThrow(/feature-gates.*is not in etcd 3\.5\.4/)
 })
 
 test('computed settings that must change are left to the user', async () => {
-  const { isEdited, output } = await edited('3.6.16', '3.7.3', [computed])
+  const { isEdited, output } = await edited('3.6.17', '3.7.4', [computed])
   expect(isEdited).toBe(false)
   expect(output).toMatch(/remove settings.*initial-corrupt-check.*InitialCorruptCheck: true/)
 })

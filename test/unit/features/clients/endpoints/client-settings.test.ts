@@ -10,7 +10,7 @@ const access = {
 }
 
 test('etcdctl: a shell reads the exports correctly, also with special characters in paths', () => {
-  const script = clientSettings('etcdctl', access, '3.6.16')
+  const script = clientSettings('etcdctl', access, '3.6.17')
   const shown = execFileSync('sh', [
     '-c',
     'eval "$1"; printf "%s\\n" "$ETCDCTL_ENDPOINTS" "$ETCDCTL_CACERT" "$ETCDCTL_CERT" "$ETCDCTL_KEY"',
@@ -29,7 +29,7 @@ test('etcdctl: a shell reads the exports correctly, also with special characters
 
 test.each(['kube-apiserver', 'k3s'] as const)('%s: a shell reads the flags correctly', (program) => {
   const prefix = program === 'k3s' ? '--datastore' : '--etcd'
-  const script = `set -- ${clientSettings(program, access, '3.6.16').replaceAll('\n', ' ')}; for flag; do printf '%s\\n' "$flag"; done`
+  const script = `set -- ${clientSettings(program, access, '3.6.17').replaceAll('\n', ' ')}; for flag; do printf '%s\\n' "$flag"; done`
   expect(execFileSync('sh', ['-c', script]).toString().trim().split('\n')).toEqual([
     `${prefix}-${program === 'k3s' ? 'endpoint' : 'servers'}=${access.endpoints.join(',')}`,
     `${prefix}-cafile=${access.caFile}`,
@@ -39,7 +39,7 @@ test.each(['kube-apiserver', 'k3s'] as const)('%s: a shell reads the flags corre
 })
 
 test('kubeadm: the output is a YAML configuration', () => {
-  expect(clientSettings('kubeadm', access, '3.6.16')).toBe(`apiVersion: kubeadm.k8s.io/v1beta4
+  expect(clientSettings('kubeadm', access, '3.6.17')).toBe(`apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 etcd:
   external:
@@ -54,7 +54,7 @@ etcd:
 
 test('without TLS, the output has only endpoints', () => {
   const { endpoints } = access
-  expect(clientSettings('kube-apiserver', { endpoints: endpoints.slice(0, 1) }, '3.6.16')).toBe(
+  expect(clientSettings('kube-apiserver', { endpoints: endpoints.slice(0, 1) }, '3.6.17')).toBe(
     '--etcd-servers=https://10.0.0.1:2379\n',
   )
 })

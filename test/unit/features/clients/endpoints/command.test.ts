@@ -120,7 +120,7 @@ test.each([
   ['3.5.24', false],
 ])('kubeadm: warns if it may refuse the version of etcd (%s: %s)', async (version, warns) => {
   const at = site({ mode: 'off' })
-  writeFileSync(at.inventory, readFileSync(at.inventory, 'utf8').replace('3.6.16', version))
+  writeFileSync(at.inventory, readFileSync(at.inventory, 'utf8').replace('3.6.17', version))
   const { code, stderr } = await run(at, '--for', 'kubeadm')
   expect(code).toBe(0)
   expect(stderr.includes('kubeadm 1.34 and later needs etcd 3.5.24')).toBe(warns)

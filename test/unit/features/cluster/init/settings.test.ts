@@ -10,7 +10,7 @@ test.each([
   ['3.5.4', atStart],
   ['3.5.5', { ...atStart, 'experimental-compact-hash-check-enabled': 'true' }],
   ['3.6.0', gates],
-  ['3.7.3', gates],
+  ['3.7.4', gates],
 ])('a new inventory for %s has compaction and the corruption checks of this release', (version, checks) => {
   const values = { 'auto-compaction-retention': '1h', ...checks }
   expect(checkSettings(initialSettings(version), version)).toEqual({ values, problems: [], warnings: [] })
