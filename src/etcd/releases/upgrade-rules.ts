@@ -1,4 +1,4 @@
-import { atLeast, minorSeries, sameSeries } from './versions.ts'
+import { atLeast, isUnknown, minorSeries, sameSeries } from './versions.ts'
 
 /** Returns why etcd does not support this change, or undefined if it does. `snapshot`: a file that the lower release has saved. */
 export function refuseStep(
@@ -9,13 +9,17 @@ export function refuseStep(
   const [before, after] = [minorOf(from), minorOf(to)]
   const between = leastBefore[`3.${before + 2}`]
   const stay = `to keep ${from}: set version: '${from}' in the inventory`
+  const restore = `or restore the snapshot from before the upgrade, without all writes since then: set version: '${to}' in the inventory, then etcd-deploy snapshot restore --replace ${snapshot}`
+  // Each step so far has needed its own preparation. That of 3.7 waits for `.snap` files, which 3.8 no longer writes.
+  if (after !== before && isUnknown(from))
+    return {
+      message: `this etcd-deploy does not know etcd ${minorSeries(from)}, so it cannot prepare its members for ${minorSeries(to)}`,
+      next: ['use a newer release of etcd-deploy', stay, ...(after < before ? [restore] : [])],
+    }
   if (after < before && !atLeast(to, '3.5'))
     return {
       message: `etcd-deploy cannot downgrade ${from} to ${to}: a running cluster can only go back to 3.5 or newer`,
-      next: [
-        stay,
-        `or restore the snapshot from before the upgrade, without all writes since then: set version: '${to}' in the inventory, then etcd-deploy snapshot restore --replace ${snapshot}`,
-      ],
+      next: [stay, restore],
     }
   if (after < before - 1)
     return {

@@ -48,12 +48,16 @@ export function sharesPortSafely(version: string): boolean {
 export function releaseAdvice(version: string): string[] {
   if (!atLeast(version, '3.5'))
     return [`etcd ${version}: ${minorSeries(version)} is past its end of life and gets no more fixes; plan to upgrade`]
-  if (!atLeast(version, afterNewestSeries)) return []
+  if (!isUnknown(version)) return []
   return [`etcd ${version} is newer than this etcd-deploy supports; it is treated like ${newestSeries}`]
 }
 
+/** Whether the minor version is newer than all that this program was written for. */
+export function isUnknown(version: string): boolean {
+  return compareVersions(minorSeries(version), newestSeries) > 0
+}
+
 const newestSeries = '3.7'
-const afterNewestSeries = '3.8'
 
 function numbers(version: string): [number, number, number] {
   const match = /^v?(\d+)(?:\.(\d+))?(?:\.(\d+))?/.exec(version)

@@ -1,5 +1,7 @@
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
 import { textFile, type DesiredFile } from '../../desired/file.ts'
+import { sameSeries } from '../../etcd/releases/versions.ts'
+import type { Cluster } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { isHealthy } from '../../observe/members.ts'
 import { hostChange } from '../../steps/host-change.ts'
@@ -19,7 +21,7 @@ export function snapshotStage(past: bigint, steps: readonly EtcdStep[]): EtcdSta
     desired: withRunningSettings,
     reached: ({ cluster }, observed) =>
       reachedHosts(observed).every(
-        ([, on]) => releaseOf(cluster, on) === cluster.version || !(isBehind(on, past) || hasV2Content(cluster, on)),
+        ([, on]) => runsNext(cluster, on) || !(isBehind(on, past) || hasV2Content(cluster, on)),
       ),
   }
 }
@@ -86,6 +88,12 @@ const variable = 'ETCD_SNAPSHOT_COUNT'
  * grant-leases.sh grants twice as many leases.
  */
 const frequentCount = '100'
+
+/** Any patch counts, because the target may change during the upgrade, and 3.8 writes no `.snap` files. */
+function runsNext(cluster: Cluster, on: ReachedHost): boolean {
+  const release = releaseOf(cluster, on)
+  return release !== undefined && sameSeries(release, cluster.version)
+}
 
 function isBehind({ upgrade }: ReachedHost, past: bigint): boolean {
   return (upgrade?.snapshotIndex ?? 0n) < past

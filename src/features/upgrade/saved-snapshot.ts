@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { snapshotStatus } from '../../etcd/snapshot/snapshot-status.ts'
-import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
+import { atLeast, isUnknown, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
 import type { UpgradePath } from './upgrade-path.ts'
 import type { Session } from '../../session/session.ts'
 
@@ -10,7 +10,7 @@ export async function savedSnapshot(
   { cluster, state }: Session,
   { from, to }: UpgradePath,
 ): Promise<string | undefined> {
-  if (atLeast(to, '3.5') || atLeast(to, minorSeries(from))) return undefined
+  if ((atLeast(to, '3.5') && !isUnknown(from)) || atLeast(to, minorSeries(from))) return undefined
   const folder = state.snapshotFolder()
   const names = readdirSync(folder).filter(
     (name) => /^(.+)-\d{4}-\d\d-\d\dT[\d-]+Z\.db$/.exec(name)?.[1] === cluster.name,

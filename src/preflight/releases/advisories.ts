@@ -20,7 +20,7 @@ export function advisoriesOf(version: string): (Advisory & { fixedIn: string })[
     .map((each) => ({ ...each, fixedIn: each.fixed.find((fix) => compareVersions(fix, version) > 0) ?? '' }))
 }
 
-/** Bugs that damage data, and security advisories, from etcd's changelogs. A new one needs only an entry here. */
+/** Bugs that damage data or stall a cluster, and security advisories, from etcd's changelogs. A new one needs only an entry here. */
 const advisories: readonly Advisory[] = [
   { id: 'etcd-io/etcd#11613', text: 'a defragmentation can damage the data', fixed: ['3.3.19', '3.4.4'] },
   { id: 'etcd-io/etcd#11651', text: 'with auth, the data of members can diverge', fixed: ['3.3.21', '3.4.8'] },
@@ -39,6 +39,9 @@ const advisories: readonly Advisory[] = [
     since: '3.5',
     fixed: ['3.5.6'],
   },
+  { id: 'etcd-io/etcd#15247', text: 'a stalled leader can revoke all leases', fixed: ['3.4.31', '3.5.13'] },
+  { id: 'etcd-io/etcd#19249', text: 'a watch can lose events after a compaction', fixed: ['3.4.36', '3.5.18'] },
+  { id: 'etcd-io/etcd#19406', text: 'a compaction can stall requests', since: '3.5.16', fixed: ['3.5.19'] },
   {
     id: 'etcd-io/etcd#20387',
     text: 'a member may fail to start after a learner was promoted',

@@ -10,6 +10,8 @@ test.each([
   ['3.6.11', '3.7.4'],
   ['3.7.4', '3.6.17'],
   ['3.6.17', '3.5.36'],
+  ['3.7.4', '3.8.0'],
+  ['3.8.0', '3.8.1'],
 ])('an upgrade from %s to %s is supported', (from, to) => {
   expect(refuseStep(from, to)).toBeUndefined()
 })
@@ -26,6 +28,9 @@ test.each([
   ['3.3.25', '3.7.4', /more than one minor release/, /first upgrade to 3\.4/],
   ['3.5.31', '3.6.17', /bugs that affect the upgrade to 3\.6/, /upgrade 3\.5\.32/],
   ['3.6.10', '3.7.4', /bugs that affect the upgrade to 3\.7/, /upgrade 3\.6\.11/],
+  ['3.8.1', '3.9.0', /does not know etcd 3\.8/, /newer release of etcd-deploy/],
+  ['3.8.1', '3.10.0', /does not know etcd 3\.8/, /newer release of etcd-deploy/],
+  ['3.8.1', '3.7.4', /does not know etcd 3\.8/, /snapshot restore/],
 ])('an upgrade from %s to %s is refused', (from, to, message, next) => {
   expect(refuseStep(from, to)).toEqual({
     message: expect.stringMatching(message) as string,

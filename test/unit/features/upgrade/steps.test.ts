@@ -6,6 +6,7 @@ import type { Cluster } from '../../../../src/inventory/model.ts'
 import type { DesiredFile } from '../../../../src/desired/file.ts'
 import { stageBinaries } from '../../../../src/features/upgrade/stage-binaries.ts'
 import { checkOutdated, checkUpgrade } from '../../../../src/features/upgrade/checks.ts'
+import { snapshotStage } from '../../../../src/features/upgrade/force-raft-snapshot.ts'
 import { withHost, type ReachedHost, type ObservedState } from '../../../../src/observe/state.ts'
 import { upgradeMembers } from '../../../../src/features/upgrade/steps.ts'
 import { readUpgrade, type ObservedUpgrade } from '../../../../src/features/upgrade/probe.ts'
@@ -80,6 +81,10 @@ describe('the order of an upgrade', () => {
       ['node1: restart the member with etcd 3.7.4'],
       next.nodes.map(({ name }) => `${name}: install /usr/local/bin/etcdctl, /usr/local/bin/etcdutl`),
     ])
+  })
+
+  test('waits for no snapshot of a member that runs another patch of the next minor version', () => {
+    expect(snapshotStage(100n, []).reached?.(desiredOf(members()), members({}, next, '3.7.1'))).toBe(true)
   })
 
   test('lets every member take a snapshot first if the next minor version cannot read old log entries', () => {
@@ -171,7 +176,7 @@ describe('another release during an upgrade', () => {
 
   test('can be another one of the new minor version, but not of a third one', () => {
     const begun = { ...way, past: 50n }
-    expect(turned(begun, cluster({ version: '3.7.4' }), one)).toEqual({ from: '3.6.17', to: '3.7.4', past: 50n })
+    expect(turned(begun, cluster({ version: '3.7.5' }), one)).toEqual({ from: '3.6.17', to: '3.7.5', past: 50n })
     expect(turned(way, cluster({ version: '3.5.36' }), one)).toBeUndefined()
   })
 })
@@ -201,9 +206,9 @@ describe('checkUpgrade', () => {
   })
 
   test('refuses a host without the new release if the user installs the binaries', () => {
-    const installed = cluster({ version: '3.6.17', binaries: { installed: '/usr/bin' } })
+    const installed = cluster({ version: '3.6.18', binaries: { installed: '/usr/bin' } })
     expect(messages(installed, members(asked({}), installed))).toHaveLength(3)
-    expect(messages(installed, members(asked({ installed: '3.6.17' }), installed))).toEqual([])
+    expect(messages(installed, members(asked({ installed: '3.6.18' }), installed))).toEqual([])
   })
 
   test('refuses installed binaries if members must first restart with the old release', () => {
@@ -214,7 +219,7 @@ describe('checkUpgrade', () => {
   })
 
   test('checkOutdated refuses a downgrade that only the inventory requests', () => {
-    const newer = members({ etcd: etcd(old, 'node1', {}, { version: '3.6.17' }) }, old)
+    const newer = members({ etcd: etcd(old, 'node1', {}, { version: '3.6.18' }) }, old)
     expect(checkOutdated(old, newer)).toHaveLength(3)
     expect(checkOutdated(next, newer)).toEqual([])
   })
