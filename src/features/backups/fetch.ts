@@ -1,21 +1,18 @@
 import { refuse } from '../../engine/refuse.ts'
-import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
+import { exitCode, type ExitCode } from '../../base/errors.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession } from '../../session/session.ts'
 import { refuseExisting } from '../../session/transfer/part-files.ts'
 import { doubtsAbout } from './stored/choose-backup.ts'
 import { fetchBackup } from './stored/fetch-backup.ts'
-import { readBackups } from './stored/read-backups.ts'
+import { findBackup } from './stored/read-backups.ts'
 
 /** Copies a backup from its host into a new local file, and verifies it on the way. */
 export function backupFetch(name: string, file: string | undefined, options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'backup fetch' }, options, async (session) => {
     const target = file ?? `${name}.db`
     refuseExisting(target)
-    const backups = await readBackups(session)
-    const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
-    if (found === undefined)
-      throw usageError(`no host has a backup ${name}`, 'to see all backups: etcd-deploy backup list')
+    const found = await findBackup(session, name)
     refuse(session, doubtsAbout(found))
     const path = await fetchBackup(session, found, target)
     session.emit({ type: 'note', message: `${path}: revision ${found.revision}, from ${found.host}` })

@@ -5,7 +5,7 @@ import { colorsOf } from '../../ui/colors.ts'
 import { table } from '../../ui/table.ts'
 import { bytesText } from '../../ui/units.ts'
 import { doubtsAbout } from './stored/choose-backup.ts'
-import { backupsOn, listingWarnings, readBackupHosts, type BackupJson } from './stored/read-backups.ts'
+import { listingOf, listingWarnings, readBackupHosts, type BackupJson } from './stored/read-backups.ts'
 import { unreachable } from '../../session/connect.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { cleanLine } from '../../ui/text.ts'
@@ -20,23 +20,35 @@ export interface BackupsJson {
   backups: BackupJson[]
   /** The times to which the journal can restore, the newest first. Absent without `backup.journal`. */
   spans?: RestorableSpan[]
+  /** The hosts whose backups could not be listed. */
+  unread: string[]
 }
 
 export function backupList(options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'backup list', stdout: 'answer' }, options, async (session) => {
     const [hosts, segments] = await Promise.all([readBackupHosts(session), readSegments(session)])
-    const notListed = listingWarnings(hosts)
-    refuse(session, notListed)
+    refuse(session, listingWarnings(hosts))
     for (const host of unreachable(session.connections))
       session.emit({ type: 'warning', host, message: 'its backups are not listed, because it cannot be reached' })
-    const backups = backupsOn(hosts)
+    const listing = listingOf(hosts)
+    const { backups } = listing
+    const unread = listing.unread.map(({ host }) => host)
     const spans = session.cluster.backup?.journalS === undefined ? undefined : restorableSpans(backups, segments)
-    const json: BackupsJson = { v: 1, type: 'backups', backups, ...(spans && { spans }) }
-    session.answer(
-      `${options.json === true ? JSON.stringify(json) : (await tableOf(backups, session.cluster.backup?.copyWith !== undefined)) + belowTable(spans)}\n`,
-    )
-    return notListed.length === 0 ? exitCode.done : exitCode.failed
+    const json: BackupsJson = { v: 1, type: 'backups', backups, ...(spans && { spans }), unread }
+    const areCopied = session.cluster.backup?.copyWith !== undefined
+    session.answer(`${options.json === true ? JSON.stringify(json) : await textOf(json, hosts.length, areCopied)}\n`)
+    const hasFailed = unread.length === hosts.length || listing.unread.some(({ isUnreachable }) => !isUnreachable)
+    return hasFailed ? exitCode.failed : exitCode.done
   })
+}
+
+async function textOf({ backups, spans, unread }: BackupsJson, hosts: number, areCopied: boolean): Promise<string> {
+  const unknown = `the backups on ${unread.join(', ')} are unknown, as they could not be read`
+  if (backups.length === 0 && unread.length > 0)
+    return unread.length === hosts ? unknown : `${unknown}; the other hosts have none`
+  const text = await tableOf(backups, areCopied)
+  if (unread.length === 0) return text + belowTable(spans)
+  return `${text}\n\n! ${unknown}${spans?.length ? belowTable(spans) : ''}`
 }
 
 function belowTable(spans: readonly RestorableSpan[] | undefined): string {

@@ -8,6 +8,7 @@ import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { connectedHosts, saveJournal } from '../journal/api.ts'
+import { jobLayoutOf } from './job/layout.ts'
 import { neededBackup } from './stored/read-backups.ts'
 
 /** Runs the job of the timer now: on one host after the other, because each reads the whole database of a member. */
@@ -24,11 +25,8 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
         errors.push(error)
       }
     }
-    const isSaved = await saveJournal(
-      session,
-      connectedHosts(session).filter((name) => session.on?.has(name) !== false),
-    )
-    if (!isSaved)
+    const hosts = connectedHosts(session).filter((name) => session.on?.has(name) !== false)
+    if (hosts.length > 0 && !(await saveJournal(session, hosts)))
       errors.push(
         new DeployError({
           code: 'journal-failed',
@@ -41,12 +39,23 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
   })
 }
 
-export async function saveOn({ cluster, connections, signal, emit }: Session, name: string): Promise<void> {
+/** `restore` is the value of that field in the description. Such a run removes no backup of another cluster ID. */
+export async function saveOn(
+  { cluster, connections, signal, emit }: Session,
+  name: string,
+  restore = '',
+): Promise<void> {
   const unit = `${cluster.service.name}-backup.service`
   const what = `save a backup on ${name}`
   await task(emit, { id: `backup-${name}`, what }, async (onProgress) => {
     const options = { what, signal, timeoutMs: 24 * 3_600_000, onProgress }
-    const args = [unit, neededBackup(cluster).directory, databaseFile(clusterOn(cluster, name))]
+    const args = [
+      unit,
+      neededBackup(cluster).directory,
+      databaseFile(clusterOn(cluster, name)),
+      restore,
+      jobLayoutOf(cluster).cache,
+    ]
     const { code, stdout } = await runScript(hostOf(connections, name), { text: start, args }, options)
     const lines = stdout.trim()
     if (code === 0) {
@@ -61,7 +70,7 @@ export async function saveOn({ cluster, connections, signal, emit }: Session, na
     throw new DeployError({
       host: name,
       code: 'backup-failed',
-      message: code === notInstalled ? 'this host has no job for backups yet' : 'the backup has failed',
+      message: failures[code] ?? 'the backup has failed',
       tried: `systemctl start ${unit}`,
       answered: lines,
       next:
@@ -73,6 +82,10 @@ export async function saveOn({ cluster, connections, signal, emit }: Session, na
 }
 
 const notInstalled = 5
+const failures: Record<number, string> = {
+  [notInstalled]: 'this host has no job for backups yet',
+  124: 'the job still runs',
+}
 
 /** Lines of a successful job that the user must see. */
 const remarkable = /^(the (data of|number of keys|keys could not)|no other member) |: the disk is too small/

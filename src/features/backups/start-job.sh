@@ -1,13 +1,20 @@
 # Runs the unit of the job, and prints the journal of this run without the lines in which systemd repeats its result. Arguments: the
-# unit, the directory of the backups, the database of the member.
+# unit, the directory of the backups, the database of the member, the field `restore` or nothing, the home directory of the job.
 . ../../observe/report-readers.sh
 
 [ -e "/etc/systemd/system/$1" ] || exit 5
 # `systemctl start` would only join a run that has begun, whose snapshot may lack the latest writes.
 while [ "$(systemctl show "$1" -p ActiveState)" = ActiveState=activating ]; do sleep 1; done
-report_readers "$(stat -c %s -- "$3" 2>/dev/null || echo 0)" "$2"
+size=$(stat -c %s -- "$3" 2>/dev/null || echo 0) limit=0
+if [ "$4" ]; then
+  # A unit takes no arguments, so the job reads and removes this file. A copy that hangs must not hold up the end of a restore.
+  (umask 077; mkdir -p -- "$5"; echo "$4" >"$5/restore")
+  limit=$((120 + size / 1000000))
+fi
+report_readers "$size" "$2"
 began=$(date +%s.%6N) code=0
-refusal=$(systemctl start "$1" 2>&1) || code=1
+refusal=$(timeout "$limit" systemctl start "$1" 2>&1) || code=$?
+case $code in 0 | 124) ;; *) code=1; rm -f -- "$5/restore" ;; esac
 end_report
 journalctl --sync 2>/dev/null || :
 journalctl -u "$1" --since "@$began" --no-pager -o cat 2>&1 |

@@ -34,7 +34,11 @@ async function tableOf(rows: readonly MemberRow[]): Promise<string> {
     row.name,
     row.id,
     row.role,
-    row.healthy ? 'yes' : { text: 'no', style: colors.red },
+    row.healthy
+      ? 'yes'
+      : row.healthUnknown
+        ? { text: 'unknown', style: colors.yellow }
+        : { text: 'no', style: colors.red },
     row.peerUrls.join(' '),
     row.clientUrls.join(' '),
     { text: row.difference, style: colors.yellow },
@@ -48,6 +52,8 @@ interface MemberRow {
   id: string
   role: 'voter' | 'learner' | ''
   healthy: boolean
+  /** Present if `healthy` is only false because the member's host could not be read. */
+  healthUnknown?: true
   peerUrls: string[]
   clientUrls: string[]
   /** Empty if etcd and the inventory agree. */
@@ -73,11 +79,13 @@ function memberRows(cluster: Cluster, observed: ObservedState): MemberRow[] {
   const known = matches.map((match): MemberRow => {
     const { member } = match
     const node = match.kind === 'matched' ? match.node : undefined
+    const on = memberHost(cluster, nameOf(cluster, observed, member), observed)
     return {
       name: member.name || node?.name || '',
       id: member.id,
       role: member.isLearner ? 'learner' : 'voter',
-      healthy: isHealthy(memberHost(cluster, nameOf(cluster, observed, member), observed)),
+      healthy: isHealthy(on),
+      ...(on === undefined && member.name !== '' && { healthUnknown: true }),
       peerUrls: member.peerUrls,
       clientUrls: member.clientUrls,
       difference: differenceOf(cluster, match, nameOf(cluster, observed, member)),

@@ -62,7 +62,7 @@ export function leftOutProblems(
   databases: readonly Pick<Database, 'name'>[],
   { wasFull } = { wasFull: false },
 ): Problem[] {
-  const message = 'the member is not healthy, so its database was left out'
+  const message = 'the member is not healthy or could not be read, so its database was left out'
   return nodes
     .filter(({ name }) => databases.every((each) => each.name !== name))
     .map(({ name }) =>

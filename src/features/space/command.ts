@@ -5,7 +5,7 @@ import { observeCompactor } from '../../observe/compactor.ts'
 import { observeWires } from '../../observe/network/tls-endpoints.ts'
 import { reachedHosts } from '../../observe/state.ts'
 import { observeMembers } from '../../session/found/observe-members.ts'
-import { readBackups } from '../backups/api.ts'
+import { readListing } from '../backups/api.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { colorsOf } from '../../ui/colors.ts'
@@ -38,15 +38,16 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
   const { cluster, observed } = await observeMembers(session)
   // Older releases tell their sizes without a login.
   if (databasesOf(observed).length === 0) refuseWithoutLogin(cluster, observed)
-  const [databases, compactedBy, allBackups = []] = await Promise.all([
+  const [databases, compactedBy, listing] = await Promise.all([
     withPartInUse(session, databasesOf(observed)),
     observeCompactor({ ...session, cluster }, observed),
-    cluster.backup && readBackups(session),
+    cluster.backup && readListing(session),
   ])
   refuse(session, leftOutProblems(cluster, databases))
   const ids = reachedHosts(observed).map(([, { etcd, formed }]) => etcd?.clusterId ?? formed?.clusterId)
-  const backups = allBackups.filter(({ clusterId }) => ids.includes(clusterId))
+  const backups = (listing?.backups ?? []).filter(({ clusterId }) => ids.includes(clusterId))
   const growth = growthPerDay(backups, Date.now())
+  const unread = listing?.unread.map(({ host }) => host) ?? []
   const names = cluster.nodes.map(({ name }) => name)
   return {
     v: 1,
@@ -65,6 +66,7 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
     silent: names.filter((name) => databases.every((each) => each.name !== name)),
     outOfSpace: isOutOfSpace(observed),
     compactedBy,
+    ...(unread.length > 0 && { backupsUnread: unread }),
     keys: keys === true ? await (await import('./keys.ts')).largestPrefixes(session, backups[0], databases) : null,
   }
 }

@@ -15,6 +15,8 @@ export interface SpaceJson {
   /** The alarm NOSPACE is active. */
   outOfSpace: boolean
   compactedBy: Compactor
+  /** The hosts whose backups could not be listed, so that the growth leaves them out. Absent if there are none. */
+  backupsUnread?: string[]
   /** Null without `--keys`. */
   keys: KeysJson | null
 }
@@ -63,11 +65,13 @@ function keysText({ backup, revision, prefixes }: KeysJson, style: TableStyle): 
   return `The largest prefixes in ${source}, at revision ${revision}:\n${table(columns('PREFIX', 'KEYS', 'REVISIONS', 'SIZE'), rows, style)}`
 }
 
-function remarks({ members, outOfSpace, compactedBy }: SpaceJson): string[] {
+function remarks({ members, outOfSpace, compactedBy, backupsUnread }: SpaceJson): string[] {
   const lines = [compaction[compactedBy]]
   if (members.some(({ growthBytesPerDay }) => growthBytesPerDay === null))
     lines.push(
-      "The growth is unknown until a host has backups that are an hour apart (backup: { every: '6h' } in the inventory).",
+      backupsUnread
+        ? `The growth is unknown, and the backups on ${backupsUnread.join(', ')} could not be read.`
+        : "The growth is unknown until a host has backups that are an hour apart (backup: { every: '6h' } in the inventory).",
     )
   if (outOfSpace) lines.push('The alarm NOSPACE stops all writes. To end it: etcd-deploy space --reclaim')
   else if (members.some(({ fragmented }) => fragmented))

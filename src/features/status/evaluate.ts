@@ -17,7 +17,7 @@ import { operationStatus } from './operation.ts'
 import { loginWarnings } from './login.ts'
 
 export function statusOf(reading: StatusReading, sections: readonly StatusSection[]): ClusterStatus {
-  const { cluster, observed, now } = reading
+  const { cluster, now } = reading
   const readings = memberReadings(reading)
   const judged = readings.map((member) => ({
     member,
@@ -39,11 +39,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     cluster: cluster.name,
     time: now.toISOString(),
     clusterId: clusterId ?? null,
-    deployed: reachedHosts(observed).some(
-      ([host, on]) =>
-        !hasForeignUnit(cluster, on) &&
-        (on.formed !== undefined || on.unit.loaded || hasMemberData(clusterOn(cluster, host), on)),
-    ),
+    deployed: isDeployed(reading),
     quorum: quorumStatus(judged, reading.recordedVoters),
     raftTerm: numberOrNull(whole.term),
     revision: numberOrNull(whole.revision),
@@ -64,6 +60,16 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     warnings: warnings.map((warning) => ({ ...warning, host: warning.host ?? null })),
   }
   return { ...status, exitCode: exitCodeFor(status, sections) }
+}
+
+/** For a host that could not be read, `pki/` decides. */
+function isDeployed({ cluster, observed, recordedVoters = [] }: StatusReading): boolean {
+  if (recordedVoters.some((name) => observed.hosts.get(name)?.kind === 'unreachable')) return true
+  return reachedHosts(observed).some(
+    ([host, on]) =>
+      !hasForeignUnit(cluster, on) &&
+      (on.formed !== undefined || on.unit.loaded || hasMemberData(clusterOn(cluster, host), on)),
+  )
 }
 
 /** It may serve a healthy cluster that etcd-deploy does not manage, and whose quorum it must not judge. */

@@ -95,8 +95,11 @@ async function saveAndPrint(request: Download, kept: Kept, local: GrowingFile): 
     stdoutTo: (chunk) => {
       const bytes = split(chunk)
       if (bytes.length === 0) return
+      const announced = kept.header?.sizeBytes ?? 0
+      if (local.sizeBytes() + bytes.length > announced)
+        throw damaged(host, `more than the announced ${announced} bytes arrived`)
       local.write(bytes)
-      onProgress(local.sizeBytes(), kept.header?.sizeBytes ?? 0)
+      onProgress(local.sizeBytes(), announced)
     },
   })
   if (result.code !== 0) throw saveFailed(host, result)

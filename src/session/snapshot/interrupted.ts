@@ -5,7 +5,7 @@ import { runScript } from '../../engine/run-script.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'
 import { abandonedParts } from '../transfer/part-files.ts'
 import type { Kept } from './large.ts'
-import { findKeptScript, parseHeader } from './save-script.ts'
+import { findKeptScript, isKeptFolder, parseHeader } from './save-script.ts'
 
 export interface Interrupted {
   node: string
@@ -31,9 +31,10 @@ export async function interruptedDownload(
     if (connection?.kind === 'connected') {
       const options = { what: 'look for the snapshot of an interrupted download', signal, timeoutMs: 30_000 }
       const { stdout } = await runScript(connection.host, findKeptScript(cluster, token), options)
-      const [folder = '', age, line = ''] = stdout.split('\n')
+      const [folder = '', age = '', line = ''] = stdout.split('\n')
       const header = parseHeader(line)
-      if (header !== undefined) return { node, ageS: Number(age), kept: { token, folder, header } }
+      if (header !== undefined && isKeptFolder(cluster, token, folder) && /^-?\d{1,10}$/.test(age))
+        return { node, ageS: Number(age), kept: { token, folder, header } }
     }
     await rm(path, { force: true })
   }

@@ -4,7 +4,7 @@ import { inPieces, stallMs } from '../transfer/pieces.ts'
 import { SourceFailed, type GrowingFile } from '../transfer/receive.ts'
 import type { Download } from './download.ts'
 import { damaged, saveFailed } from './failures.ts'
-import { parseHeader, saveScript, saveTimeoutMs, type SnapshotHeader } from './save-script.ts'
+import { isKeptFolder, parseHeader, saveScript, saveTimeoutMs, type SnapshotHeader } from './save-script.ts'
 
 /** A snapshot that stays on its host for the download. Its facts become known one after the other. */
 export interface Kept {
@@ -33,10 +33,10 @@ export async function saveAndFetch(request: Download, kept: Kept, local: Growing
     onProgress: grown,
     onLine(_, line) {
       const [, word, value = ''] = /^(folder|size) (.+)$/.exec(line) ?? []
-      if (word === 'folder') kept.folder = value
+      if (word === 'folder' && isKeptFolder(request.cluster, kept.token, value)) kept.folder = value
       if (word !== 'size') return
       isWritten = true
-      grown(Number(value) || 0)
+      grown(/^\d{1,15}$/.test(value) ? Number(value) : 0)
     },
   }).then((result) => {
     if (result.code !== 0) throw saveFailed(host, result)

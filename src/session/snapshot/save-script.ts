@@ -4,6 +4,7 @@ import type { Script } from '../../host/host.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
+import { cleanLine } from '../../ui/text.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { timeForSize } from '../../base/time-for-size.ts'
 
@@ -53,10 +54,15 @@ export function removeScript(cluster: Cluster, token: string): Script {
 /** Leaves some free space on the disk of the host. */
 const spareKiB = 64 * 1024
 
+/** The host names the directory of a kept snapshot, but may only choose between the two places of save.sh. */
+export function isKeptFolder(cluster: Cluster, token: string, folder: string): boolean {
+  return [layoutOf(cluster).stateDir, '/var/tmp'].some((parent) => folder === `${parent}/snapshot.kept.${token}`)
+}
+
 export function parseHeader(line: string): SnapshotHeader | undefined {
-  const [, size, json = ''] = /^snapshot (\d+) ?(.*)$/.exec(line) ?? []
+  const [, size, json = ''] = /^snapshot (\d{1,15})(?: (.*))?$/.exec(line) ?? []
   if (size === undefined) return undefined
-  if (json.startsWith('failed ')) return { sizeBytes: Number(size), revision: undefined, notRead: json }
+  if (json.startsWith('failed ')) return { sizeBytes: Number(size), revision: undefined, notRead: cleanLine(json, 600) }
   const status = statusSchema.safeParse(asJson(json)).data
   return { sizeBytes: Number(size), revision: status?.revision }
 }

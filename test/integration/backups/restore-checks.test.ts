@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
+import { listedBackups } from '../support/backups.ts'
 import { gatewayOf } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { advised, dataOn, emptyMirror, expectEnd, expectRefused, putKeys } from '../support/restores.ts'
@@ -65,7 +66,9 @@ test(
     await expectEnd(replace(), 0, /binaries on the hosts are used[^]*RESTIC_PASSWORD[^]*saved during the alarm CORRUPT/)
     expect(await hostOutput('node1', 'etcdctl alarm list && etcdctl put accepted yes')).toBe('OK\n')
     await expectEnd(site.run(['down', '--yes']), 0, /the binaries stay/)
-    await expectEnd(site.run(['snapshot restore', '--latest']), 0, /RESTIC_PASSWORD/)
+    // The restored cluster has a backup too.
+    const clusterId = (await listedBackups(site)).at(-1)?.clusterId ?? ''
+    await expectEnd(site.run(['snapshot restore', '--latest', '--cluster-id', clusterId]), 0, /RESTIC_PASSWORD/)
     expect(await dataOn('node1')).toEqual({ revision: 2_000_000_006, keys: 120 })
 
     // Everything is lost but the file and the inventory.

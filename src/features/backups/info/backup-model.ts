@@ -31,7 +31,16 @@ export interface BackupJson {
   drop: KeyDrop | null
   /** True if the cluster had keys of the v2 API, which no backup contains. */
   lacksV2Keys: boolean
+  /** Present if a restore has saved it as the first backup of its new cluster. */
+  restore?: {
+    request: RestoreRequest
+    /** The time in the name of the backup that was restored. Null if the data had no such name. */
+    sourceTime: string | null
+  }
 }
+
+/** `latest`: the newest backup with its journal. `no-journal`: that backup alone. `other`: a moment, or named data. */
+export type RestoreRequest = 'latest' | 'no-journal' | 'other'
 
 export interface KeyDrop {
   /** The number of keys that were left. */
@@ -43,12 +52,22 @@ export interface KeyDrop {
 }
 
 /** The backups of one host, and the state of its jobs. */
-export type BackupHost = ListedHost | { host: string; notListed: string }
+export type BackupHost = ListedHost | UnreadHost
+
+export interface UnreadHost {
+  host: string
+  /** The cause. */
+  notListed: string
+  isUnreachable?: true
+}
 
 export interface ListedHost {
   host: string
   backups: BackupJson[]
-  disk: BackupDisk
+  /** The number of files that are left out, because no job gives a backup such a name. */
+  ignored?: number
+  /** Undefined if the host could not measure it. */
+  disk: BackupDisk | undefined
   /** The causes, if the last run of a unit has failed. */
   failed: { backup: string | undefined; test: string | undefined }
 }

@@ -1,70 +1,140 @@
 import { clientUrls } from '../../../etcd/urls.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import type { BackupJson, ListedHost } from './backup-model.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import type { BackupDisk, BackupJson, ListedHost, RestoreRequest } from './backup-model.ts'
 
-/** Parses the output of list-backups.sh. Descriptions of earlier releases lack some fields. */
+/** Parses the output of list-backups.sh. A host is not trusted, so each value must match its pattern below. */
 export function parseBackups(cluster: Cluster, host: string, output: string, nowMs: number): ListedHost {
-  const [head = '', ...descriptions] = output.split(/^(?=info=)/m)
-  const facts = fieldsIn(head)
-  const bytes = (field: string): number => 1024 * Number(facts.get(field))
+  const [head = '', ...descriptions] = `\n${output}`.split(/\n(?=info=)/)
+  const facts = new Fields(head)
+  const backups = descriptions.flatMap((description) => {
+    const [, clusterId = '', name = ''] =
+      /^info=.*\/([^/\n]+)\/([^/\n]+)\.info(?:\n|$)/.exec(description.slice(0, 5000)) ?? []
+    return backupOf(cluster, { host, clusterId, name, description }, nowMs) ?? []
+  })
+  const ignored = descriptions.length - backups.length
   return {
     host,
-    backups: descriptions.flatMap((text) => backupOf(cluster, host, fieldsIn(text), nowMs) ?? []),
-    disk: {
-      freeBytes: bytes('free'),
-      reserveBytes: bytes('reserve'),
-      databaseBytes: bytes('database'),
-      isShared: facts.has('shared'),
-      ...(facts.has('journal') && { journalBytes: bytes('journal') }),
-    },
-    failed: { backup: facts.get('backup'), test: facts.get('backup-test') },
+    backups,
+    ...(ignored > 0 && { ignored }),
+    disk: diskOf(facts),
+    failed: { backup: facts.sentence('backup') ?? undefined, test: facts.sentence('backup-test') ?? undefined },
   }
 }
 
 /** Clocks may differ by this much before a date counts as wrong. catalog.sh has the same limit. */
 export const clockToleranceMs = 15 * 60_000
 
-function backupOf(
-  cluster: Cluster,
-  host: string,
-  facts: ReadonlyMap<string, string>,
-  nowMs: number,
-): BackupJson | undefined {
-  const [, clusterId, name] = /\/([0-9a-f]+)\/([^/]+)\.info$/.exec(facts.get('info') ?? '') ?? []
-  if (clusterId === undefined || name === undefined) return undefined
-  const text = (field: string): string | null => facts.get(field) || null
-  const number = (field: string): number | null => (/^\d+$/.test(text(field) ?? '') ? Number(text(field)) : null)
+/** A name becomes the name of a file on the controller, and a word in suggested commands. */
+const namePattern = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-[\w.-]{1,100}$/
+const clusterIdPattern = /^[0-9a-f]{1,16}$/
+const memberPattern = /^[A-Za-z0-9][\w.-]{0,62}$/
+const urlPattern = /^https?:\/\/[\w.:[\]-]{1,260}$/
+
+interface Described extends Pick<BackupJson, 'host' | 'clusterId' | 'name'> {
+  /** The text of the .info file. Those of earlier releases lack some fields, and a copy may have none. */
+  description: string | undefined
+}
+
+/** Returns undefined if the job cannot have given a backup this name or cluster ID. */
+export function backupOf(cluster: Cluster, described: Described, nowMs: number): BackupJson | undefined {
+  const { host, clusterId, name, description } = described
+  const named = timeOf(name.slice(0, 20))
+  if (!namePattern.test(name) || !clusterIdPattern.test(clusterId) || named === null) return undefined
+  const facts = new Fields(description ?? '')
   const isFuture = (time: string | null): boolean => Date.parse(time ?? '') > nowMs + clockToleranceMs
-  const time = (text('time') ?? name).replace(/T(\d\d)-(\d\d)-(\d\d)Z.*/, 'T$1:$2:$3Z')
-  const from = text('from') ?? ''
-  const suspect = text('suspect') ?? (text('failed') && `it has failed its test: ${text('failed')}`)
+  const time = facts.time('time') ?? named
+  const from = facts.matching('from', urlPattern) ?? ''
+  const revision = facts.number('revision')
+  const suspect =
+    facts.sentence('suspect') ??
+    (facts.has('failed') ? `it has failed its test: ${facts.sentence('failed')}` : null) ??
+    (description !== undefined && revision === null ? 'its description is damaged' : null)
   // Without a hash, the test of an earlier release may have compared no keys.
-  const tested = (text('all_keys') ?? text('hash')) === null ? null : text('tested')
-  const left = number('dropped_to')
+  const tested = facts.has('all_keys') || facts.has('hash') ? facts.time('tested') : null
+  const [copied, left] = [facts.time('copied'), facts.number('dropped_to')]
+  const alarm = facts.matching('alarm', /^(CORRUPT|unknown)$/)
+  const restore = /^(latest|no-journal|other)(?: (\S+))?$/.exec(facts.sentence('restore') ?? '')
   return {
     name,
     host,
     clusterId,
     time,
     // Earlier releases recorded a revision that is too low if a compaction had removed the last deletions.
-    revision: Math.max(number('revision') ?? 0, number('compacted') ?? 0),
-    keys: number('keys'),
-    sizeBytes: number('size') ?? 0,
+    revision: Math.max(revision ?? 0, facts.number('compacted') ?? 0),
+    keys: facts.number('keys'),
+    sizeBytes: facts.number('size') ?? 0,
     tested: suspect !== null || isFuture(tested) ? null : tested,
-    copied: text('copied'),
-    copyFailed: text('copied') === null && text('copy_failed') !== null,
-    member: text('member') ?? cluster.nodes.find((node) => clientUrls(cluster, node).includes(from))?.name ?? from,
-    comparedWith: text('compared'),
-    notChecked: text('uncompared') ?? (text('alarm') === 'unknown' ? 'the alarms could not be read' : null),
-    savedDuringCorrupt: text('alarm') === 'CORRUPT',
+    copied,
+    copyFailed: copied === null && facts.has('copy_failed'),
+    member:
+      facts.matching('member', memberPattern) ??
+      cluster.nodes.find((node) => clientUrls(cluster, node).includes(from))?.name ??
+      from,
+    comparedWith: facts.matching('compared', memberPattern),
+    notChecked: facts.sentence('uncompared') ?? (alarm === 'unknown' ? 'the alarms could not be read' : null),
+    savedDuringCorrupt: alarm === 'CORRUPT',
     suspect,
     isFutureDated: isFuture(time),
-    drop: left === null ? null : { keys: left, time: text('dropped') ?? time, keptUntil: text('kept_until') },
-    lacksV2Keys: text('v2') !== null,
+    drop:
+      left === null ? null : { keys: left, time: facts.time('dropped') ?? time, keptUntil: facts.time('kept_until') },
+    lacksV2Keys: facts.has('v2'),
+    ...(restore && { restore: { request: restore[1] as RestoreRequest, sourceTime: timeOf(restore[2] ?? '') } }),
   }
 }
 
-/** The last line of a field counts. */
-function fieldsIn(text: string): Map<string, string> {
-  return new Map([...text.matchAll(/^([^=\n]+)=(.*)$/gm)].map(([, field = '', value = '']) => [field, value]))
+function diskOf(facts: Fields): BackupDisk | undefined {
+  const [free, reserve, database, journal] = ['free', 'reserve', 'database', 'journal'].map(
+    (field) => facts.number(field) ?? undefined,
+  )
+  if (free === undefined || reserve === undefined || database === undefined) return undefined
+  return {
+    freeBytes: 1024 * free,
+    reserveBytes: 1024 * reserve,
+    databaseBytes: 1024 * database,
+    isShared: facts.has('shared'),
+    ...(journal !== undefined && { journalBytes: 1024 * journal }),
+  }
+}
+
+/** Converts the time in a name to RFC 3339, and accepts that too. */
+export function timeOf(text: string): string | null {
+  const time = /^\d{4}-\d\d-\d\dT\d\d[:-]\d\d[:-]\d\dZ$/.test(text) ? text.replace(/-(\d\d)-(\d\d)Z/, ':$1:$2Z') : ''
+  return Number.isNaN(Date.parse(time)) ? null : time
+}
+
+/** Lines `field=value`. The last line of a field counts, and a value that does not match its pattern is null. */
+export class Fields {
+  readonly #values = new Map<string, string>()
+
+  constructor(text: string) {
+    for (const line of text.split('\n')) {
+      const at = line.indexOf('=')
+      if (at > 0) this.#values.set(line.slice(0, at).trim(), line.slice(at + 1, at + 2000).trim())
+    }
+  }
+
+  has(field: string): boolean {
+    return (this.#values.get(field) ?? '') !== ''
+  }
+
+  matching(field: string, pattern: RegExp): string | null {
+    const value = this.#values.get(field) ?? ''
+    return pattern.test(value) ? value : null
+  }
+
+  /** With 15 digits, the sum of a few numbers is still exact. */
+  number(field: string): number | null {
+    const digits = this.matching(field, /^\d{1,15}$/)
+    return digits === null ? null : Number(digits)
+  }
+
+  time(field: string): string | null {
+    return timeOf(this.#values.get(field) ?? '')
+  }
+
+  /** Free text, which only messages quote. */
+  sentence(field: string): string | null {
+    return this.has(field) ? cleanLine(this.#values.get(field) ?? '', 600) || '?' : null
+  }
 }

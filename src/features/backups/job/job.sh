@@ -82,7 +82,9 @@ finish() {
   write_metrics "$folder"
 }
 
-folder='' part='' copying=''
+folder='' part='' copying='' restore=''
+# start-job.sh leaves this file for the first backup of a restored cluster.
+if [ -f "${HOME:-}/restore" ]; then read -r restore <"$HOME/restore" || :; rm -f "$HOME/restore"; fi
 trap finish EXIT
 trap 'exit 1' HUP INT TERM
 folder=$(present_folder)

@@ -57,6 +57,8 @@ mark_drop() { # directory of one cluster
 # newest good one and the newest one before a drop of keys always stay.
 expendable() {
   for of_cluster in "$directory"/*; do
+    # Right after a restore, the user may still need any backup of the earlier cluster.
+    [ -z "${restore:-}" ] || [ "$of_cluster" = "$folder" ] || continue
     newest=$(newest_good "$of_cluster") tested=$(last_tested "$of_cluster") held='' owner=''
     # Another cluster may use the same directory, and earlier releases did not record the name.
     if [ "$of_cluster" = "$folder" ] || grep -qsxF "cluster=$cluster" "$of_cluster"/*.info; then owner=$cluster; fi

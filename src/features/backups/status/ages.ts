@@ -27,10 +27,10 @@ export interface BackupAge {
 }
 
 /** Returns the newest backup, the newest that was copied and the newest that was restored in a test, and whether they are too old. */
-export function backupsStatus(facts: StatusFacts, backups: readonly BackupJson[] | undefined): BackupsStatus | null {
+export function backupsStatus(facts: StatusFacts, backups: readonly BackupJson[]): BackupsStatus | null {
   const { cluster, clusterId, now } = facts
   const { backup } = cluster
-  if (backups === undefined || backup === undefined) return null
+  if (backup === undefined) return null
   // Those of a removed cluster do not have the current data.
   const ofCluster = backups.filter((each) => clusterId === undefined || each.clusterId === clusterId)
   const own = ofCluster.filter(({ suspect, isFutureDated }) => suspect === null && !isFutureDated)

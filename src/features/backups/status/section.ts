@@ -1,60 +1,69 @@
-import { unixSeconds, type StatusSection } from '../../../session/status-section.ts'
+import { unixSeconds, type Sample, type StatusSection } from '../../../session/status-section.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
 import { ageText } from '../../../ui/units.ts'
 import type { BackupHost } from '../info/backup-model.ts'
-import { backupsOn, readBackupHosts } from '../stored/read-backups.ts'
+import { listingOf, readBackupHosts } from '../stored/read-backups.ts'
 import { backupsStatus, type BackupsStatus } from './ages.ts'
 import { backupWarnings } from './warnings.ts'
 
 interface Json {
   backups: BackupsStatus | null
+  backupsUnread?: string[]
 }
 
 export const backupsSection: StatusSection<Json, BackupHost[] | undefined> = {
   read: async (context) => context.cluster.backup && readBackupHosts(context),
-  evaluate: (facts, hosts) => ({
-    json: { backups: backupsStatus(facts, hosts && backupsOn(hosts)) },
-    warnings: backupWarnings(facts, hosts ?? []),
-  }),
+  evaluate(facts, hosts = []) {
+    const { backups, unread } = listingOf(hosts)
+    const json = {
+      backups: unread.length === hosts.length ? null : backupsStatus(facts, backups),
+      ...(unread.length > 0 && { backupsUnread: unread.map(({ host }) => host) }),
+    }
+    return { json, warnings: backupWarnings(facts, hosts) }
+  },
   needsAttention: ({ backups }) => backups !== null && (backups.backupDue || backups.copyDue || backups.testDue),
   lines: oldBackups,
   summary,
   // After `down`, the hosts may still have backups.
-  insteadOfUp: ({ backups }) =>
-    (backups?.newest ?? null) === null
-      ? undefined
-      : 'to restore the newest backup: etcd-deploy snapshot restore --latest; for an empty cluster: etcd-deploy up',
+  insteadOfUp({ backups, backupsUnread }) {
+    const empty = 'for an empty cluster: etcd-deploy up'
+    if (backups?.newest) return `to restore the newest backup: etcd-deploy snapshot restore --latest; ${empty}`
+    return backupsUnread && `the hosts may have backups: etcd-deploy backup list; ${empty}`
+  },
   metrics: [
     {
       name: 'etcd_deploy_backup_timestamp_seconds',
       help: 'The time of the newest saved backup, of the newest copied one, and of the last restore test; 0 for never.',
-      samples: ({ backups }) =>
+      samples: ({ backups, backupsUnread }) =>
         backups === null
           ? []
-          : Object.entries({ saved: backups.newest, copied: backups.copied, tested: backups.tested }).map(
-              ([kind, found]) => [{ kind }, found === null ? 0 : unixSeconds(found.time)],
+          : Object.entries({ saved: backups.newest, copied: backups.copied, tested: backups.tested }).flatMap(
+              ([kind, found]): Sample[] =>
+                found === null && backupsUnread ? [] : [[{ kind }, found === null ? 0 : unixSeconds(found.time)]],
             ),
     },
   ],
 }
 
-function summary({ backups }: Json): string | undefined {
-  if (backups === null) return undefined
-  const { newest, tested } = backups
-  const age = newest === null ? 'no backup of this cluster yet' : `newest backup ${ageText(newest.ageSeconds)} old`
-  const test = tested === null ? 'no restore tested yet' : `last restore test ${ageText(tested.ageSeconds)} ago`
-  return `${age} · ${test}`
+function summary({ backups, backupsUnread }: Json): string | undefined {
+  const { newest = null, tested = null } = backups ?? {}
+  const unknown = backupsUnread && `the backups on ${backupsUnread.join(', ')} are unknown`
+  if (backups === null) return unknown
+  const age = newest && `newest backup ${ageText(newest.ageSeconds)} old`
+  const test = tested && `last restore test ${ageText(tested.ageSeconds)} ago`
+  if (unknown !== undefined) return [age, test, unknown].filter((part) => part !== null).join(' · ')
+  return `${age ?? 'no backup of this cluster yet'} · ${test ?? 'no restore tested yet'}`
 }
 
-function oldBackups({ backups }: Json, colors: Colors): string[] {
+function oldBackups({ backups, backupsUnread }: Json, colors: Colors): string[] {
   if (backups === null) return []
   const { everySeconds, testSeconds, backupDue, copyDue, testDue } = backups
   const late = (what: string, seconds: number | null): string =>
     markedLine(
       '!',
       null,
-      `the last ${what} is missing or too old: the hosts should make one every ${ageText(seconds ?? 0)}`,
+      `the last ${what} is missing or too old${backupsUnread ? ' on the hosts that were read' : ''}: the hosts should make one every ${ageText(seconds ?? 0)}`,
       colors,
     )
   return [

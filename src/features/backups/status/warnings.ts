@@ -19,13 +19,17 @@ export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupH
   const each = (check: (backup: Backup, host: ListedHost) => Problem[]): Problem[] =>
     backup === undefined ? [] : listed.flatMap((host) => check(backup, host))
   const urgent = [
-    ...listingWarnings(backupHosts),
+    ...listingWarnings(backupHosts.filter((host) => 'notListed' in host)),
     ...each(lowSpaceProblems),
     ...each((desired, host) => unusable(desired, host, clusterId)),
     ...fullDisks(facts, listed),
   ]
   // One failed run is no emergency: the next one may succeed before the newest backup is too old.
-  const others = [...each(futureDates), ...listed.flatMap((host) => failedRuns(service.name, host))]
+  const others = [
+    ...listingWarnings(listed),
+    ...each(futureDates),
+    ...listed.flatMap((host) => failedRuns(service.name, host)),
+  ]
   return [
     ...urgent.map(({ error }) => ({ ...warningOf(error), needsAttention: true as const })),
     ...others.map(({ error }) => warningOf(error)),
@@ -58,7 +62,7 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
 
 /** The member stops if it cannot create its next log file. */
 function fullDisks({ cluster, observed }: StatusFacts, listed: readonly ListedHost[]): Problem[] {
-  const named = listed.filter(({ disk }) => disk.isShared && disk.freeBytes < twoLogFiles).map(({ host }) => host)
+  const named = listed.filter(({ disk }) => disk?.isShared && disk.freeBytes < twoLogFiles).map(({ host }) => host)
   return reachedHosts(observed).flatMap(([host, on]) => {
     const { data, wal = data } = clusterOn(cluster, host).paths
     const full = [data, wal].find((path) => 1024 * (on.space.get(path)?.freeKiB ?? Infinity) < twoLogFiles)

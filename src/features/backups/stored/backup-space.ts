@@ -16,6 +16,8 @@ export async function checkBackupSpace(
 }
 
 export function keepProblems({ keep, directory }: Backup, listed: ListedHost): Problem[] {
+  if (listed.disk === undefined)
+    return [warningOn(listed.host, { message: `the free space for ${directory} could not be read` })]
   const { freeBytes, reserveBytes, databaseBytes, isShared } = listed.disk
   const count = keep.last + keep.daily + keep.weekly
   const roomBytes = Math.max(0, freeBytes + usedBytes(listed) - reserveBytes)
@@ -33,6 +35,7 @@ export function keepProblems({ keep, directory }: Backup, listed: ListedHost): P
 
 /** For `status`: the next backup does not fit unless older ones are given up. */
 export function lowSpaceProblems({ directory }: Backup, listed: ListedHost): Problem[] {
+  if (listed.disk === undefined) return []
   const { freeBytes, reserveBytes, databaseBytes, isShared } = listed.disk
   if (freeBytes >= reserveBytes + databaseBytes) return []
   const disk = isShared ? `the disk of etcd's data and the backups` : 'the disk of the backups'
@@ -49,8 +52,8 @@ export function lowSpaceProblems({ directory }: Backup, listed: ListedHost): Pro
 const moreRoom =
   'make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: etcd-deploy up'
 
-function journalText({ disk: { journalBytes } }: ListedHost): string {
-  return journalBytes === undefined ? '' : `; the journal takes ${bytesText(journalBytes)}`
+function journalText({ disk }: ListedHost): string {
+  return disk?.journalBytes === undefined ? '' : `; the journal takes ${bytesText(disk.journalBytes)}`
 }
 
 function usedBytes({ backups }: ListedHost): number {

@@ -1,10 +1,11 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, sep } from 'node:path'
 
-import { usageError } from '../../../base/errors.ts'
+import { DeployError, usageError } from '../../../base/errors.ts'
 import type { Cluster } from '../../../inventory/model.ts'
+import { nameProblem } from '../../../inventory/names.ts'
 import type { BackupJson } from '../info/backup-model.ts'
-import { parseBackups } from '../info/parse-backups.ts'
+import { backupOf, Fields } from '../info/parse-backups.ts'
 import { newestFirst } from './choose-backup.ts'
 
 /** A local directory with what `copyWith` has copied, or with a copy of the whole directory of the backups. */
@@ -12,31 +13,44 @@ export interface Copies {
   directory: string
   /** The paths of all files in it. */
   files: string[]
+  /** One sentence for each directory or link in it that was left out. */
+  leftOut: string[]
 }
 
 /** Its `host` is the directory. Without a description, its `clusterId` and `revision` are 0. */
 export type CopiedBackup = BackupJson & { file: string }
 
-/** Returns undefined unless this is a directory with backups. */
+/** Returns undefined unless this is a directory with backups. Throws if that is unknown. */
 export function copiesIn(directory: string): Copies | undefined {
-  const files = filesIn(directory, 3, { left: mostEntries })
-  return files.some((file) => backupName.test(basename(file))) ? { directory, files } : undefined
+  const copies: Copies = { directory, files: [], leftOut: [] }
+  addFiles(copies, directory, 3, { left: mostEntries })
+  if (copies.files.some((file) => backupName.test(basename(file)))) return copies
+  if (copies.leftOut.length === 0) return undefined
+  throw new DeployError({
+    code: 'backups-unknown',
+    message: `it is unknown whether ${directory} has backups`,
+    answered: copies.leftOut.slice(0, 10).join('\n'),
+    next: 'make the copies readable for this user, or name the directory that has the files themselves',
+  })
 }
 
 /** The newest first. If several clusters copy into the directory, only those of this one. */
 export function copiedBackups(cluster: Cluster, { directory, files }: Copies): CopiedBackup[] {
   const descriptions = new Map(files.filter((file) => file.endsWith('.info')).map((file) => [keyOf(file), file]))
   const found = files.flatMap((file) => {
-    const [, prefix, name = ''] = backupName.exec(basename(file)) ?? []
-    if (name === '') return []
+    const [, prefix, given] = backupName.exec(basename(file)) ?? []
+    if (given === undefined) return []
     // `cp {file}` gives a backup a name without the cluster, but not its description.
-    const info = descriptions.get(keyOf(file)) ?? descriptions.get(`${cluster.name}-${name}`)
-    const text = info === undefined ? '' : descriptionIn(info)
-    const inFolder = text === '' ? undefined : /^[0-9a-f]{8,16}$/.exec(basename(dirname(file)))?.[0]
-    const clusterId = /^cluster_id=([0-9a-f]+)$/m.exec(text)?.[1] ?? inFolder ?? '0'
-    const [backup] = parseBackups(cluster, directory, `\ninfo=/${clusterId}/${name}.info\n${text}`, Date.now()).backups
-    const owner = /^cluster=(.+)$/m.exec(text)?.[1] ?? prefix ?? cluster.name
-    return backup === undefined ? [] : [{ ...backup, file, owner }]
+    const info = descriptions.get(keyOf(file)) ?? descriptions.get(`${cluster.name}-${given}`)
+    const description = info === undefined ? undefined : descriptionIn(info)
+    const facts = new Fields(description ?? '')
+    const inFolder = description === undefined ? undefined : /^[0-9a-f]{8,16}$/.exec(basename(dirname(file)))?.[0]
+    const clusterId = facts.matching('cluster_id', /^[0-9a-f]{1,16}$/) ?? inFolder ?? '0'
+    // A browser may have added " (1)", and a host any text.
+    const name = given.replace(/[^\w.-]/g, '_').slice(0, 120)
+    const backup = backupOf(cluster, { host: directory, clusterId, name, description }, Date.now())
+    const owner = [facts.sentence('cluster'), prefix].find((each) => nameProblem(each ?? '') === undefined)
+    return backup === undefined ? [] : [{ ...backup, file, owner: owner ?? cluster.name }]
   })
   const owners = new Set(found.map(({ owner }) => owner))
   if (owners.size > 1 && !owners.has(cluster.name))
@@ -54,33 +68,47 @@ function keyOf(file: string): string {
 }
 
 /** A copy that was cut off, or another file with such a name, describes nothing. */
-function descriptionIn(file: string): string {
+function descriptionIn(file: string): string | undefined {
   try {
-    const text = statSync(file).size > 65_536 ? '' : readFileSync(file, 'utf8').replaceAll('\r', '')
-    return /^revision=\d+\n/m.test(text) ? text : ''
+    const text = statSync(file).size > 65_536 ? '' : readFileSync(file, 'utf8').replace(/\r\n?/g, '\n')
+    return new Fields(text.slice(0, text.lastIndexOf('\n') + 1)).number('revision') === null ? undefined : text
   } catch {
-    return ''
+    return undefined
   }
 }
 
 /** Years of copies. */
 const mostEntries = 2_000_000
 
-function filesIn(directory: string, depth: number, budget: { left: number }): string[] {
+function addFiles(copies: Copies, directory: string, depth: number, budget: { left: number }): void {
   let entries
   try {
     entries = readdirSync(directory, { withFileTypes: true })
-  } catch {
-    // A file, or lost+found.
-    return []
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException
+    if (!['ENOENT', 'ENOTDIR'].includes(code)) copies.leftOut.push(`${directory} cannot be read (${code})`)
+    return
   }
   budget.left -= entries.length
   if (budget.left < 0) throw usageError(`${directory} has too many files`, 'name the directory with the copies itself')
-  return entries.flatMap((entry) => {
+  for (const entry of entries) {
     const path = join(directory, entry.name)
-    // Incomplete copies of rsync, and the metadata of macOS.
-    if (entry.name.startsWith('.')) return []
-    if (entry.isDirectory()) return depth === 1 ? [] : filesIn(path, depth - 1, budget)
-    return entry.isFile() || entry.isSymbolicLink() ? [path] : []
-  })
+    // Incomplete copies of rsync, and the metadata of macOS and of the file system.
+    if (entry.name.startsWith('.') || entry.name === 'lost+found') continue
+    if (entry.isDirectory() && depth > 1) addFiles(copies, path, depth - 1, budget)
+    else if (entry.isFile() || (entry.isSymbolicLink() && leadsToCopy(path, copies.directory))) copies.files.push(path)
+    else if (entry.isSymbolicLink() && /\.(db|info|gz|age)$/.test(entry.name))
+      copies.leftOut.push(`${path} is a link to no file of the same name`)
+  }
+}
+
+/** Hosts may write into the directory. With a link, they could have another file of the controller sent to them. */
+function leadsToCopy(link: string, directory: string): boolean {
+  try {
+    const target = realpathSync(link)
+    const isCopy = basename(target) === basename(link) || target.startsWith(realpathSync(directory) + sep)
+    return isCopy && statSync(target).isFile()
+  } catch {
+    return false
+  }
 }

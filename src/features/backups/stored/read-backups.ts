@@ -6,33 +6,69 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import type { Session } from '../../../session/session.ts'
-import type { BackupHost, BackupJson } from '../info/backup-model.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { countText } from '../../../ui/units.ts'
+import type { BackupHost, BackupJson, UnreadHost } from '../info/backup-model.ts'
 import { newestFirst } from './choose-backup.ts'
 import { parseBackups } from '../info/parse-backups.ts'
 
 export type { BackupJson } from '../info/backup-model.ts'
 
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
+type Warning = Context & Pick<Session, 'emit'>
 
-/** Reads the backups on all hosts that can be reached, the newest first. Warns about hosts whose backups cannot be listed. */
-export async function readBackups(session: Context & Pick<Session, 'emit'>): Promise<BackupJson[]> {
-  const hosts = await readBackupHosts(session)
-  for (const { error } of listingWarnings(hosts)) session.emit({ type: 'warning', ...warningOf(error) })
-  return backupsOn(hosts)
+export interface Listing {
+  /** The newest first. */
+  backups: BackupJson[]
+  /** These hosts may have further backups. */
+  unread: UnreadHost[]
 }
 
+/** Reads the backups on all hosts. Warns about hosts that answer, but cannot list them. */
+export async function readListing(session: Warning): Promise<Listing> {
+  const hosts = await readBackupHosts(session)
+  for (const { error } of listingWarnings(hosts)) session.emit({ type: 'warning', ...warningOf(error) })
+  return listingOf(hosts)
+}
+
+/** For callers that conclude nothing from a missing backup. */
+export async function readBackups(session: Warning): Promise<BackupJson[]> {
+  return (await readListing(session)).backups
+}
+
+export async function findBackup(session: Warning, name: string): Promise<BackupJson> {
+  const { backups, unread } = await readListing(session)
+  const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
+  if (found !== undefined) return found
+  refuseUnknown(unread, `a backup ${name}`)
+  throw usageError(`no host has a backup ${name}`, 'to see all backups: etcd-deploy backup list')
+}
+
+/** Call this before an error says that no host has `what`. */
+export function refuseUnknown(unread: readonly UnreadHost[], what: string): void {
+  if (unread.length === 0) return
+  throw new DeployError({
+    code: 'backups-unknown',
+    message: `it is unknown whether there is ${what}: ${unread.map(({ host }) => host).join(', ')} could not be read`,
+    tried: 'list the backups on all hosts',
+    answered: unread.map(({ host, notListed }) => `${host}: ${notListed}`).join('\n'),
+    next: ['repair the access, then run the same command again', 'or use a copy that you keep elsewhere'],
+  })
+}
+
+/** Returns an entry for every host, also for one that cannot be reached. */
 export function readBackupHosts({ cluster, connections, signal }: Context): Promise<BackupHost[]> {
   const { directory } = neededBackup(cluster)
-  const names = [...connections].flatMap(([name, { kind }]) => (kind === 'connected' ? [name] : []))
   const options = { what: 'list the backups', signal, timeoutMs: 30_000 }
   return Promise.all(
-    names.map(async (host) => {
+    [...connections].map(async ([host, connection]): Promise<BackupHost> => {
+      if (connection.kind !== 'connected') return { host, notListed: connection.error.message, isUnreachable: true }
       const { data, wal = '' } = clusterOn(cluster, host).paths
       const script = { text: list, args: [directory, data, wal, cluster.service.name] }
       try {
         const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options)
         if (code === 0) return parseBackups(cluster, host, stdout, Date.now())
-        return { host, notListed: stderr.trim().split('\n').at(-1) ?? '' }
+        return { host, notListed: cleanLine(stderr.trim().split('\n').at(-1) ?? '') }
       } catch (error) {
         if (signal.aborted || !(error instanceof DeployError)) throw error
         return { host, notListed: error.message }
@@ -41,20 +77,25 @@ export function readBackupHosts({ cluster, connections, signal }: Context): Prom
   )
 }
 
-/** The newest first. */
-export function backupsOn(hosts: readonly BackupHost[]): BackupJson[] {
-  return newestFirst(hosts.flatMap((host) => ('backups' in host ? host.backups : [])))
+export function listingOf(hosts: readonly BackupHost[]): Listing {
+  return {
+    backups: newestFirst(hosts.flatMap((host) => ('backups' in host ? host.backups : []))),
+    unread: hosts.filter((host) => 'notListed' in host),
+  }
 }
 
+/** Each command reports unreachable hosts itself. */
 export function listingWarnings(hosts: readonly BackupHost[]): Problem[] {
-  return hosts.flatMap((each) =>
-    'notListed' in each
-      ? warningOn(each.host, {
-          message: `its backups could not be listed: ${each.notListed}`,
-          next: 'fix that on the host, then: etcd-deploy backup list',
-        })
-      : [],
-  )
+  return hosts.flatMap((each) => {
+    const next = 'fix that on the host, then: etcd-deploy backup list'
+    if ('notListed' in each)
+      return each.isUnreachable
+        ? []
+        : warningOn(each.host, { message: `its backups could not be listed: ${each.notListed}`, next })
+    if (each.ignored === undefined) return []
+    const message = `the list of its backups leaves out ${countText(each.ignored, 'file')} with another name than CLUSTER-ID/TIME-NODE.db`
+    return warningOn(each.host, { message, next: 'rename such files, or move them out of backup.directory' })
+  })
 }
 
 /** The path of a backup on its host. */

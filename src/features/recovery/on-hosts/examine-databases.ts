@@ -83,7 +83,14 @@ async function statusOf(
       ...scriptFailure(file.host, what, result),
       next: 'fix that and run the same command again, or choose other data with --from',
     })
-  return JSON.parse(result.stdout) as Status
+  return parseStatus(result.stdout)
+}
+
+/** Throws `BrokenDatabase`, so that one host with a wrong answer does not keep the others from being used. */
+export function parseStatus(output: string): Status {
+  const [hash, revision] = ['hash', 'revision'].map((key) => new RegExp(`"${key}":(\\d{1,15})[,}]`).exec(output)?.[1])
+  if (hash === undefined || revision === undefined) throw new BrokenDatabase('its status has no hash or revision')
+  return { hash: Number(hash), revision: Number(revision) }
 }
 
 /** A host that cannot compare must not keep the cluster from coming back. */

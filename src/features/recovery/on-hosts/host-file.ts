@@ -22,13 +22,21 @@ export async function findFile(
   { host, path, inode }: Omit<HostFile, 'sizeBytes'>,
 ): Promise<Required<HostFile> | undefined> {
   const what = `look for ${path}`
-  const script = { text: find, args: [path, inode ?? '', clusterOn(cluster, host).paths.data] }
+  const { data } = clusterOn(cluster, host).paths
+  const script = { text: find, args: [path, inode ?? '', data] }
   const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 30_000 })
   if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
-  const found = /^(\d+) (\d+) (.*)$/m.exec(result.stdout)
-  if (found === null) return undefined
-  const [, number = '', size, now = ''] = found
-  return { host, path: now, sizeBytes: Number(size), inode: number }
+  if (result.stdout === '') return undefined
+  const found = parseFound(result.stdout, path, data)
+  if (found !== undefined) return { host, ...found }
+  throw new DeployError({ ...scriptFailure(host, what, result), answered: result.stdout.slice(0, 200) })
+}
+
+/** The path goes into the operation record, so it must be the known one, or that of a renamed database in `data`. */
+export function parseFound(output: string, known: string, data: string): Omit<Required<HostFile>, 'host'> | undefined {
+  const [, inode, size, path = ''] = /^(\d{1,20}) (\d{1,15}) (.*)\n?$/.exec(output) ?? []
+  const isRenamed = path.startsWith(data) && /^\/member\.\d[\w.-]{0,60}\/snap\/db$/.test(path.slice(data.length))
+  return inode !== undefined && (path === known || isRenamed) ? { path, sizeBytes: Number(size), inode } : undefined
 }
 
 const find = shellFile(import.meta.url, './find-file.sh')

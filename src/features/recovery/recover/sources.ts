@@ -13,14 +13,15 @@ import {
   backupRemarks,
   copiesIn,
   newestGood,
-  readBackups,
+  readListing,
+  refuseUnknown,
   unpackedSnapshot,
   type BackupJson,
 } from '../../backups/api.ts'
 import { examineDatabases } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
-import { archiveOnHosts, openArchive } from '../replay/archive.ts'
-import { allAfter, choosePoint, reportReplay, type Point } from '../replay/point.ts'
+import { archiveOnHosts } from '../replay/archive.ts'
+import { allAfter, reportReplay, type Point } from '../replay/point.ts'
 import { localData } from '../replay/replayed.ts'
 import { copyPath } from '../restore/copy-database.ts'
 import { backupData, readSnapshot, revisionOf, type Data } from '../restore/data.ts'
@@ -29,6 +30,7 @@ import { survivorsOf } from '../restore/members.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { isRead } from '../restore/snapshot-fits.ts'
 import { copyWithChecksum, testFile } from '../restore/test-file.ts'
+import { chooseData, warnOfLoneJournals } from '../snapshot/choose-data.ts'
 import type { Source } from './choose.ts'
 
 export interface Search {
@@ -51,12 +53,17 @@ export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; data?: 
 export async function findSources(session: Session, search: Search): Promise<Found[]> {
   const { clusterId, from, skipHashCheck } = search
   const survivors = await survivorsWithData(session, search)
-  const found = [...survivors, ...(await renamedData(session, search, survivors)), ...(await backups(session, search))]
+  const renamed = await renamedData(session, search, survivors)
+  // A host must not replace the user's file with a backup of the same name.
+  const ofBackups = (await backups(session, search, survivors.length + renamed.length)).filter(
+    ({ name }) => name !== from || !existsSync(from),
+  )
+  const found = [...survivors, ...renamed, ...ofBackups]
   if (from === undefined || found.some(({ name }) => name === from)) return found
   const copies = copiesIn(resolve(from))
   if (copies !== undefined) {
     const choice = { moment: undefined, clusterId: search.ofCopies, presentId: clusterId, journal: search.journal }
-    const point = await choosePoint(session, await openArchive(session, copies), choice)
+    const point = await chooseData(session, { ...choice, copies })
     return [...found, sourceAt(point, from)]
   }
   if (existsSync(from))
@@ -128,21 +135,25 @@ async function renamedData(session: Session, search: Search, live: readonly Foun
   })
 }
 
-async function backups(session: Session, { clusterId, from, journal }: Search): Promise<Found[]> {
-  const all = session.cluster.backup === undefined ? [] : await readBackups(session)
+async function backups(session: Session, { clusterId, from, journal }: Search, survivors: number): Promise<Found[]> {
+  if (session.cluster.backup === undefined) return []
+  const { backups: all, unread } = await readListing(session)
   const own = newestGood(all, clusterId)
+  if (own === undefined && survivors === 0 && from === undefined) refuseUnknown(unread, 'a backup of this cluster')
   // Right after a restore, the backups of the previous cluster may be the only ones.
   const previous = newestGood(all.filter((backup) => backup.clusterId !== clusterId))
   const archive = archiveOnHosts(session, all)
-  const isWanted = journal && own !== undefined && (from === undefined || from === nameWithJournal(own))
-  const replay = isWanted ? await allAfter(session, archive, own) : undefined
+  if (survivors === 0) await warnOfLoneJournals(session, archive, clusterId)
+  const base = own ?? previous
+  const isWanted = journal && base !== undefined && (from === undefined || from === nameWithJournal(base))
+  const replay = isWanted ? await allAfter(session, archive, base) : undefined
   const continued: Found[] = []
-  if (own !== undefined && replay !== undefined) {
-    reportReplay(session, own, replay, true)
-    continued.push({
-      ...sourceAt({ archive, backup: own, replay }, nameWithJournal(own)),
-      remarks: backupRemarks(own, all),
-    })
+  if (base !== undefined && replay !== undefined) {
+    const source = sourceAt({ archive, backup: base, replay }, nameWithJournal(base))
+    const isOfOtherCluster = base !== own
+    if (!isOfOtherCluster || from !== undefined) reportReplay(session, base, replay, true)
+    const label = `${source.label}${isOfOtherCluster ? ', of an earlier cluster' : ''}`
+    continued.push({ ...source, label, isOfOtherCluster, remarks: backupRemarks(base, all) })
   }
   const alone = all
     .filter((backup) => backup === own || backup === previous || backup.name === from)

@@ -27,7 +27,7 @@ async function sizesOn(
   const options = { what: 'read the size of the database', signal, timeoutMs: 30_000 }
   const { stdout } = await runScript(hostOf(connections, host), script, options)
   const [size = '', encoded = ''] = stdout.split('\n')
-  const sizeBytes = Number(size)
+  const sizeBytes = /^\d{1,15}$/.test(size) ? Number(size) : 0
   const start = Buffer.alloc(startBytes)
   start.write(encoded, 'base64')
   try {

@@ -12,6 +12,7 @@ import type { Found, Plan } from '../../../session/operation/run.ts'
 import { reportEndpoints } from '../../../session/print-cluster.ts'
 import type { Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
+import { backUpAfterRestore, type RestoredBy } from '../../backups/api.ts'
 import { keepCopy } from '../on-hosts/keep-copy.ts'
 import { isAmong, namesOf } from './members.ts'
 import type { Restoration } from './recorded.ts'
@@ -91,16 +92,21 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
     })
 }
 
-/** Fetches the promised copy, and reports on the gone hosts. Looks for them again only beside that transfer, as each look costs seconds. */
+/**
+ * Saves the first backup, fetches the promised copy, and reports on the gone hosts. Looks for them again only beside that
+ * transfer, as each look costs seconds.
+ */
 export async function finishOnController(
   { session, missing }: Pick<Situation, 'session' | 'missing'>,
   { copy }: Restoration,
+  by: RestoredBy = { request: 'other' },
 ): Promise<{ saved: string | undefined; ofGone: Problem[] }> {
-  if (copy === undefined) return { saved: undefined, ofGone: await forgetStopped(session, missing) }
-  const looking = forgetStopped(session).catch((error: unknown) => {
+  await backUpAfterRestore(session, by)
+  const looking = forgetStopped(session, copy === undefined ? missing : undefined).catch((error: unknown) => {
     if (!session.signal.aborted) throw error
     return []
   })
+  if (copy === undefined) return { saved: undefined, ofGone: await looking }
   const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), looking])
   return { saved: isSaved ? copy.to : undefined, ofGone }
 }

@@ -22,7 +22,7 @@ export function raiseAbove(
   // Older releases have recorded no revisions. Each cluster but the first may come from a restore.
   const restores = (store?.closed.length ?? 0) + (store?.formed === undefined ? 0 : 1) - 1
   const all = [revision, store?.etcdRevision ?? 0, restores * leastRaise, ...known.filter(Number.isSafeInteger)]
-  return Math.max(...all) - revision + leastRaise
+  return all.reduce((a, b) => Math.max(a, b)) - revision + leastRaise
 }
 
 /** Tells the revision of the source from that of the new cluster, which is far higher. */

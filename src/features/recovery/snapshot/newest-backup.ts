@@ -40,7 +40,11 @@ export function chooseBackup(
 }
 
 /** Without `clusterId`, the user must choose if there are backups of several clusters: the newest may be of an empty one. */
-export function newestOf(backups: readonly BackupJson[], clusterId: string | undefined): BackupJson {
+export function newestOf(
+  backups: readonly BackupJson[],
+  clusterId: string | undefined,
+  journals?: ReadonlyMap<string, string>,
+): BackupJson {
   const clusters = Map.groupBy(backups, (backup) => backup.clusterId)
   if (clusters.size === 0)
     throw refusedError({
@@ -58,7 +62,9 @@ export function newestOf(backups: readonly BackupJson[], clusterId: string | und
         : `there is no backup of a cluster with the ID ${clusterId}`,
       [...clusters].flatMap(([id, [first]]) => {
         const newest = newestGood(backups, id) ?? first
-        return newest === undefined ? [] : `add --cluster-id ${id} for ${factsOf(newest)}: ${contentsOf(newest)}`
+        return newest === undefined
+          ? []
+          : `add --cluster-id ${id} for ${factsOf(newest)}: ${contentsOf(newest)}${journals?.get(id) ?? ''}`
       }),
     )
   const newest = newestGood(own)

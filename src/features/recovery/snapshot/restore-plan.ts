@@ -10,6 +10,7 @@ import { mayBeLost } from '../../../preflight/lost-host.ts'
 import { unreachableProblems } from '../../../preflight/unreachable.ts'
 import type { Plan } from '../../../session/operation/run.ts'
 import { namedInventory } from '../../../session/options.ts'
+import type { RestoredBy } from '../../backups/api.ts'
 import { checkNoneLost, lostMembers } from '../on-hosts/lost-members.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import { uploadOnce } from '../on-hosts/upload.ts'
@@ -36,10 +37,9 @@ import type { Reading } from '../restore/run.ts'
 import { checkSameMembers, situationOf, type Situation } from '../restore/situation.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { testFile } from '../restore/test-file.ts'
-import { openArchive } from '../replay/archive.ts'
-import { choosePoint } from '../replay/point.ts'
 import { localData } from '../replay/replayed.ts'
 import type { Session } from '../../../session/session.ts'
+import { chooseData, requestOf } from './choose-data.ts'
 import { confirmReplacing, reportUndo } from './confirm-replacing.ts'
 import { checkHostsAreFree, checkIsLost, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
@@ -89,6 +89,7 @@ export async function planRestore(
     sha256: here?.sha256,
     source: { label: from, file: here?.file, sha256: here?.sha256, revision },
   }
+  const request = local ? 'other' : requestOf({ ...given, moment: given.moment, journal: options.journal !== false })
   const record = await recordOf(whole, found, now, { name, finish, args })
   return {
     record,
@@ -114,7 +115,8 @@ export async function planRestore(
     },
     ...((clusterId !== undefined || now.gone.length > 0) && withoutGoneNodes(whole, now)),
     run: (_, running) => formCluster(session, options, running, { snapshot: here }),
-    report: (_, { observed }, { intent }) => report(now, restorationOf(intent.operation), source, observed),
+    report: (_, { observed }, { intent }) =>
+      report(now, restorationOf(intent.operation), { ...source, request }, observed),
   }
 }
 
@@ -201,8 +203,10 @@ async function backupOf(
     clusterId: options.clusterId,
     presentId: now.clusterId,
     journal: options.journal !== false,
+    copies,
+    restoring: { hasData: now.survivors.length > 0 },
   }
-  const point = await choosePoint(session, await openArchive(session, copies), choice)
+  const point = await chooseData(session, choice)
   const { backup, replay } = point
   const local = await localData(session, point)
   if (local === undefined)
@@ -211,7 +215,12 @@ async function backupOf(
   return { from: local.file, kind: 'prepared', ...(time && { time }), snapshot: local }
 }
 
-async function report(now: Situation, recorded: Restoration, source: Source, observed: ObservedState): Promise<void> {
+async function report(
+  now: Situation,
+  recorded: Restoration,
+  source: Source & RestoredBy,
+  observed: ObservedState,
+): Promise<void> {
   const { session } = now
   const { cluster, emit } = session
   const { revision } = source.snapshot
@@ -225,7 +234,7 @@ async function report(now: Situation, recorded: Restoration, source: Source, obs
       type: 'warning',
       message: `etcd ${cluster.version} cannot raise the revision, so clients that keep watching miss changes without an error`,
     })
-  const { saved, ofGone } = await finishOnController(now, recorded)
+  const { saved, ofGone } = await finishOnController(now, recorded, source)
   if (saved !== undefined) reportUndo(session, saved)
   refuse(session, asWarnings(ofGone))
 }

@@ -16,9 +16,8 @@ import { isLarge } from '../on-hosts/stays-on-hosts.ts'
 import { checkRestore } from '../restore/checks.ts'
 import { withUpload } from '../restore/test-file.ts'
 import { withSession, type Session } from '../../../session/session.ts'
-import { openArchive } from '../replay/archive.ts'
-import { choosePoint } from '../replay/point.ts'
 import { localData, proveJournal, testPath } from '../replay/replayed.ts'
+import { chooseData } from './choose-data.ts'
 import { withGiven, type Given, type GivenOptions, type Source } from './source.ts'
 
 export type SnapshotTestOptions = CommonOptions & GivenOptions
@@ -53,8 +52,7 @@ async function testBackup(
   { clusterId, journal = true }: GivenOptions,
 ): Promise<void> {
   const presentId = reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
-  const archive = await openArchive(session, copies)
-  const point = await choosePoint(session, archive, { name: named, moment, clusterId, presentId, journal })
+  const point = await chooseData(session, { copies, name: named, moment, clusterId, presentId, journal })
   const { backup } = point
   const { name, host, suspect } = backup
   // Only this test is recorded as one of the backup.

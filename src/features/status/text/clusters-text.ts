@@ -66,10 +66,11 @@ function certificatesCell(status: ClusterStatus, colors: Colors, sections: reado
   }
 }
 
-function driftCell({ drift }: ClusterStatus, colors: Colors): Cell {
+function driftCell({ drift, members }: ClusterStatus, colors: Colors): Cell {
   if (drift.notSeen !== null) return 'not seen'
   if (drift.refused.length > 0) return { text: 'up refuses', style: colors.yellow }
   const hosts = new Set(drift.changes.map(({ host }) => host)).size
+  if (hosts === 0 && members.some(({ inInventory, hostReached }) => inInventory && !hostReached)) return 'not seen'
   return hosts === 0 ? none : { text: countText(hosts, 'host'), style: colors.yellow }
 }
 

@@ -13,7 +13,11 @@ interface MemberColumn extends Column {
  */
 export function statusTable({ members }: ClusterStatus, { colors, columns }: Shown): string {
   const render = (chosen: readonly MemberColumn[], maxWidth: number): string => {
-    const rows = members.map((member) => chosen.map(({ cell }) => cell(member, colors)))
+    const rows = members.map((member) =>
+      chosen
+        .map(({ cell }) => cell(member, colors))
+        .map((cell) => (cell === none && member.health === 'unreachable' ? '?' : cell)),
+    )
     return table(chosen, rows, { colors, maxWidth })
   }
   const withoutIds = allColumns.filter(({ title }) => title !== 'ID')

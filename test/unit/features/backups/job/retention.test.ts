@@ -71,6 +71,14 @@ test.each<[string, Saved[], number[]]>([
   expect(await left(backups, 'folder=$directory/b; give_up_until 9')).toEqual(kept)
 })
 
+test('the backup after a restore gives up none of the earlier cluster', async () => {
+  const backups: Saved[] = [
+    [1, 2, 'cluster=test'],
+    [2, 1],
+  ]
+  expect(await left(backups, 'folder=$directory/b restore=latest; give_up_until 9')).toEqual([1, 2])
+})
+
 test.each([
   [['cp', '{file}', '/mnt/nfs/{name}'], ['/mnt/nfs']],
   [['cp', '{file}', '/mnt/nfs/etcd-{name}.copy'], ['/mnt/nfs']],

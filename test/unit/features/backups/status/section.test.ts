@@ -73,6 +73,26 @@ test.each([
   expect(status.exitCode).toBe(4)
 })
 
+const unread = { host: 'node2', notListed: 'no route to the host', isUnreachable: true }
+const empty = { host: 'node1', backups: [], disk: diskWith(1000), failed: {} }
+
+test.each([
+  ['all hosts', [unread], /\nthe backups on node2 are unknown\n/, []],
+  ['the host with the backups', [empty, unread], /\nthe backups on node2 are unknown\n/, []],
+  [
+    'another host',
+    [{ ...empty, backups: [backup(5, { tested: null })] }, unread],
+    /5 hours old · the backups on node2 are unknown/,
+    ['saved'],
+  ],
+])('never reports none or zero without %s', (_, hosts, text, kinds) => {
+  const status = statusOf(reading({}, { cluster: plain, ofSections: new Map([[backupsSection, hosts]]), now }))
+  expect(status).toMatchObject({ backupsUnread: ['node2'] })
+  expect(status.backups === null).toBe(hosts.length === 1)
+  expect(statusText(status, { colors: noColors, columns: 100 })).toMatch(text)
+  expect(backupsSection.metrics?.[0]?.samples(status).map(([{ kind }]) => kind)).toEqual(kinds)
+})
+
 test('new timers have time for their first backup', () => {
   expect(withBackups(2, []).exitCode).toBe(0)
 })

@@ -25,6 +25,8 @@ test.each<[string, Record<string, string>, string[] | undefined]>([
   ['copies under {name}', { [`my-prod-${early}.db`]: '', [`my-prod-${early}.info`]: info }, [`${early} abc 7`]],
   ['copies under their own name', { [`${early}.db`]: '', [`my-prod-${early}.info`]: info }, [`${early} abc 7`]],
   ['a description with CRLF', { [`${early}.db`]: '', [`${early}.info`]: info.replaceAll('\n', '\r\n') }, [`${early} abc 7`]],
+  ['a description with a BOM and CR', { [`${early}.db`]: '', [`${early}.info`]: `\uFEFF${info.replaceAll('\n', '\r')}` }, [`${early} abc 7`]],
+  ['a description that was cut off', { [`${early}.db`]: '', [`${early}.info`]: 'revision=7' }, [`${early} 0 0`]],
   ['the directory of a host', { [`0123456789ab/${early}.db`]: '', [`0123456789ab/${early}.info`]: 'revision=7\n' }, [`${early} 0123456789ab 7`]],
   ['copies without a journal', { [`my-prod-${early}.db`]: '', [`my-prod-${late}.db`]: '' }, [`${late} 0 0`, `${early} 0 0`]],
   ['copies of two clusters', { [`my-prod-${early}.db`]: '', [`prod-${late}.db`]: '' }, [`${early} 0 0`]],

@@ -1,0 +1,43 @@
+import { basename } from 'node:path'
+
+import { DeployError } from '../../base/errors.ts'
+import type { Session } from '../../session/session.ts'
+import type { RestoreRequest } from './info/backup-model.ts'
+import { saveOn } from './now.ts'
+
+/** How a restore has chosen its data. `from` is the name of the backup, or a file that is named after it. */
+export interface RestoredBy {
+  request: RestoreRequest
+  from?: string
+}
+
+/**
+ * Saves the first backup of a restored cluster. Until then, its journal continues no backup, and the loss of all hosts
+ * would lose every write since the restore. The cluster is complete, so a failure or Ctrl-C is only a warning.
+ */
+export async function backUpAfterRestore(session: Session, { request, from = '' }: RestoredBy): Promise<void> {
+  const { cluster, emit, signal } = session
+  // The journal of the first host also runs first.
+  const host = cluster.nodes[0]?.name
+  if (cluster.backup === undefined || host === undefined) return
+  const sourceTime = /\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ/.exec(basename(from)) ?? []
+  try {
+    await saveOn(session, host, [request, ...sourceTime].join(' '))
+  } catch (error) {
+    if (!signal.aborted && !(error instanceof DeployError)) throw error
+    const { message, answered, next } = error instanceof DeployError && !signal.aborted ? error : interrupted
+    emit({
+      type: 'warning',
+      code: 'backup-failed',
+      host,
+      message: `the restored cluster may have no backup or copy yet: ${message}${answered ? `: ${answered}` : ''}`,
+      next: [...next, 'then save a backup: etcd-deploy backup now'],
+    })
+  }
+}
+
+const interrupted = {
+  message: 'the wait for its first backup was interrupted',
+  answered: undefined,
+  next: ['see whether the host has finished it: etcd-deploy backup list'],
+}
