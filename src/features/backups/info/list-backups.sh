@@ -20,17 +20,7 @@ for unit in backup backup-test; do
   echo "$unit=${cause:-see its journal}"
 done
 
-# The directory is only missing if its file system is mounted, and its nearest parent can be read and has no such entry.
-# shellcheck disable=SC2013 # fstab escapes spaces
-for mount in $(sed -n 's/^[[:space:]]*[^#[:space:]][^[:space:]]*[[:space:]]\{1,\}\(\/[^[:space:]]*[^/[:space:]]\).*/\1/p' /etc/fstab 2>/dev/null); do
-  case $directory/ in "$mount"/*) mountpoint -q "$mount" || { echo "$mount is in /etc/fstab, but not mounted" >&2; exit 1; } ;; esac
-done
-if [ "$disk" != "$directory" ]; then
-  entries=$(ls -A -- "$disk/") below=${directory#"${disk%/}"/}
-  printf '%s\n' "$entries" | grep -qxF -- "${below%%/*}" || exit 0
-fi
-# A pattern would find nothing in a directory that cannot be read.
-ls -R -- "$directory/" >/dev/null
+. ./need-readable.sh
 for info in "$directory"/*/*.info; do
   [ -e "${info%.info}.db" ] || continue
   printf '\ninfo=%s\n' "$info"
