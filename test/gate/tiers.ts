@@ -9,6 +9,7 @@ export const everyRun = [
   'cluster/secrets',
   'cluster/refusals',
   'cluster/interrupted',
+  'cluster/power-cut',
   'host/lock',
 ].map(pathOf)
 

@@ -18,10 +18,10 @@ export async function composeProgram(): Promise<string[] | undefined> {
 }
 
 /** Runs docker compose with the lab's file and the settings for this machine's version of cgroups. */
-export async function compose(args: string[], image?: string): Promise<string> {
+export async function compose(args: string[], image?: string, more: string[] = []): Promise<string> {
   const program = await composeProgram()
   if (program === undefined) throw new LabError('docker compose (or docker-compose) is missing: install it')
-  const files = ['docker-compose.test.yml', ...(await cgroupFiles(currentSuite()))]
+  const files = ['docker-compose.test.yml', ...(await cgroupFiles(currentSuite())), ...more]
   const { LAB_DISK } = process.env
   if (LAB_DISK) files.push('test/lab/disk.yml')
   const [name = '', ...first] = program

@@ -31,7 +31,7 @@ export async function unpauseHost(name: HostName): Promise<void> {
   await mustDocker('unpause', name)
 }
 
-/** Stops the host like a power cut. */
+/** Stops the host at once. Unlike `cutPower`, this loses nothing of its page cache. */
 export async function killHost(name: HostName): Promise<void> {
   endShells(name)
   await mustDocker('kill', name)

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { cgroupFiles, compose, containers, docker, engineAnswers } from './docker.ts'
+import { existingDisks, removeDisk } from './disks.ts'
 import { ensureEngine } from './engine.ts'
+import { createHostDisks, disksOf } from './host-disks.ts'
 import { allHosts, lab, labHost, nodes, type HostName } from './hosts.ts'
 import { ensureImage } from './image.ts'
 import { clearLeftovers } from './leftovers.ts'
@@ -52,20 +54,26 @@ export async function labUp({
   await clearLeftovers(say)
   const before = await existing()
   // Hosts with an older image are created again. `remove` also deletes the demo's pki/, because its cluster is lost with their disks.
-  const outdated = await onOtherImage(before, image)
+  // So are hosts on the loop devices of an earlier test, which may no longer be mounted.
+  const onOther = await onOtherImage(before, image)
+  const outdated = before.filter((name) => onOther.includes(name) || disksOf(name).length > 0)
   await remove(outdated)
   const made = names.filter((name) => !before.includes(name) || outdated.includes(name))
   await start(names, image, made)
   return made
 }
 
-/** Creates these hosts again, or all existing ones. This also deletes the demo's pki/. */
-export async function labReset(names?: HostName[]): Promise<HostName[]> {
+/**
+ * Creates these hosts again, or all existing ones. This also deletes the demo's pki/. With `onDisks`, their files are on loop devices, so
+ * that `cutPower` loses what was not synced.
+ */
+export async function labReset(names?: HostName[], { onDisks = false } = {}): Promise<HostName[]> {
   ensureState()
   const wanted = names ?? (await existing())
   if (wanted.length === 0) throw new LabError('the lab is not up: npm run lab -- up')
   await remove(wanted)
-  await start(wanted, await ensureImage(() => {}), wanted)
+  const image = await ensureImage(() => {})
+  await start(wanted, image, wanted, onDisks ? [await createHostDisks(wanted, image)] : [])
   return wanted
 }
 
@@ -83,6 +91,7 @@ export async function labDown({ engine = false, say = () => {} }: { engine?: boo
     await remove(await existing())
     await docker(['network', 'rm', lab.LAB_PROJECT])
   }
+  await Promise.all(existingDisks().map(removeDisk))
   forgetClusters()
   forgetLearnedKeys()
   recordSuite(defaultSuite)
@@ -119,15 +128,16 @@ async function removeContainers(names: HostName[]): Promise<void> {
   names.forEach(endShells)
   const { code, stderr } = await docker(['rm', '-f', '-v', ...names.map((name) => labHost(name).container)])
   if (code !== 0) throw new LabError(stderr.trim())
+  await Promise.all(names.flatMap(disksOf).map(removeDisk))
 }
 
-async function start(names: HostName[], image: string, made: HostName[]): Promise<void> {
+async function start(names: HostName[], image: string, made: HostName[], moreFiles: string[] = []): Promise<void> {
   const states = await containers()
   const stateOf = (name: HostName) => states.get(labHost(name).container)
   const paused = names.filter((name) => stateOf(name) === 'paused')
   if (paused.length > 0) await docker(['unpause', ...paused.map((name) => labHost(name).container)])
   const stopped = names.filter((name) => !['running', 'paused'].includes(stateOf(name) ?? ''))
-  if (stopped.length > 0) await compose(['up', '-d', '--no-recreate', ...stopped], image)
+  if (stopped.length > 0) await compose(['up', '-d', '--no-recreate', ...stopped], image, moreFiles)
   await Promise.all(names.map((name) => untilReady(name, made.includes(name))))
 }
 

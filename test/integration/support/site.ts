@@ -28,12 +28,14 @@ export interface SiteOptions extends Partial<Omit<Inventory, 'nodes'>> {
   user?: 'root' | 'deploy' | 'ops'
   /** The inventory and `pki/` are copied from this controller. */
   from?: Site
+  /** The directory of the controller is created in this one. */
+  parent?: string
 }
 
 const testVersion = '3.6.17'
 
-export async function newSite({ nodes, user = 'deploy', from, ...keys }: SiteOptions): Promise<Site> {
-  const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-test-'))
+export async function newSite({ nodes, user = 'deploy', from, parent = tmpdir(), ...keys }: SiteOptions): Promise<Site> {
+  const folder = mkdtempSync(join(parent, 'etcd-deploy-test-'))
   if (from !== undefined) copyFolder(from.folder, folder)
   const file = join(folder, 'inventory.ts')
   const version = keys.version ?? testVersion

@@ -1,0 +1,35 @@
+import { expect } from 'vitest'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { controllerDisk, cutPower } from '../../lab/power.ts'
+import { mustRun } from '../../lab/process.ts'
+import { difference } from '../kill/leftovers.ts'
+import { bootHost } from './boot-host.ts'
+import type { Site } from './site.ts'
+
+/** Cuts the power of these hosts and of the controller, and boots the hosts. */
+export async function blackout(hosts: readonly NodeName[]): Promise<void> {
+  await cutPower([...hosts, controllerDisk])
+  await Promise.all(hosts.map(bootHost))
+}
+
+/** Expects that a blackout changes no file on the hosts and in the directory of the controller. */
+export async function expectAllSaved(site: Site, hosts: readonly NodeName[]): Promise<void> {
+  const list = async (): Promise<string> => {
+    const onHosts = hosts.map(async (host) => (await hostOutput(host, onHost)).replaceAll(/^(?=.)/gm, `${host} `))
+    const onController = mustRun('sh', ['-c', describe('. -path ./state -prune -o')], { cwd: site.folder })
+    return (await Promise.all([...onHosts, onController])).join('')
+  }
+  const before = await list()
+  await blackout(hosts)
+  expect(difference(before, await list()), 'files before (-) and after (+) the power cut').toEqual([])
+}
+
+/** Lists names, modes, owners, targets of links and contents. Reading a file does not save it. */
+function describe(find: string): string {
+  return `find ${find} -printf '%p %M %U:%G %l\\n'; find ${find} -type f -exec cksum {} +`
+}
+
+/** A boot changes the first three, and a running etcd the others. */
+const changing = ['/etc/ssh', '/etc/machine-id', '/etc/.updated', '/var/lib/etcd/member/*', '*/was-ready']
+const folders = '/etc /opt /usr/local $(ls -d /var/lib/etcd* /var/backups)'
+const onHost = describe(`${folders} ${changing.map((path) => `-path '${path}' -prune -o`).join(' ')}`)
