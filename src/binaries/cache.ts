@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
-import { chmod, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
+import { chmod, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
-import { makeDirectory } from '../base/make-directory.ts'
+import { makeDirectory, syncPath, writeFiles } from '../base/durable-files.ts'
 import { DeployError } from '../base/errors.ts'
 import type { Sums } from './checksums.ts'
 
@@ -44,8 +44,7 @@ export function cacheFolder(cacheDir?: string): string {
 export async function readEntry(cache: string, key: string): Promise<Entry | undefined> {
   const entry = await parseEntry(join(cache, `${key}.json`))
   if (entry === undefined) return undefined
-  const files = Object.values(entry.files).flatMap((file) => (file.gzip === undefined ? [file] : [file, file.gzip]))
-  const whole = await Promise.all(files.map((file) => isUnchanged(file.path, file)))
+  const whole = await Promise.all(filesOf(entry).map((file) => isUnchanged(file.path, file)))
   return whole.every(Boolean) ? entry : undefined
 }
 
@@ -59,6 +58,8 @@ export async function fillFolder(cache: string, key: string, make: (folder: stri
     await makeCache(cache)
     await mkdir(folder, { mode: 0o700 })
     const entry = await make(folder)
+    // After a power cut, a file may have its size and time, but not its content.
+    for (const { path } of filesOf(entry)) syncPath(path)
     await writeEntry(cache, key, entry)
     await sweep(cache)
     return entry
@@ -71,15 +72,7 @@ export async function fillFolder(cache: string, key: string, make: (folder: stri
 export async function writeEntry(cache: string, key: string, entry: Entry): Promise<void> {
   try {
     await makeCache(cache)
-    const temporary = `${temporaryPath(cache, key)}.tmp`
-    const file = await open(temporary, 'wx', 0o600)
-    try {
-      await file.writeFile(JSON.stringify(entry))
-      await file.sync()
-    } finally {
-      await file.close()
-    }
-    await rename(temporary, join(cache, `${key}.json`))
+    writeFiles([{ path: join(cache, `${key}.json`), content: JSON.stringify(entry), mode: 0o600 }])
   } catch (error) {
     throw unwritable(error, cache)
   }
@@ -88,6 +81,10 @@ export async function writeEntry(cache: string, key: string, entry: Entry): Prom
 export async function stampOf(path: string): Promise<Stamp> {
   const { size, mtimeMs } = await stat(path)
   return { size, mtimeMs }
+}
+
+function filesOf(entry: Entry): ({ path: string } & Stamp)[] {
+  return Object.values(entry.files).flatMap((file) => (file.gzip === undefined ? [file] : [file, file.gzip]))
 }
 
 async function isUnchanged(path: string, expected: Stamp): Promise<boolean> {
@@ -133,10 +130,11 @@ async function sweep(cache: string): Promise<void> {
   }
 }
 
-function unwritable(error: unknown, cache: string): unknown {
+function unwritable(thrown: unknown, cache: string): unknown {
+  const error = thrown instanceof DeployError ? thrown.cause : thrown
   const code = (error as NodeJS.ErrnoException | undefined)?.code
   if (code === undefined || !['EACCES', 'EPERM', 'ENOENT', 'EROFS', 'ENOSPC', 'EDQUOT', 'ENOTDIR'].includes(code))
-    return error
+    return thrown
   return new DeployError({
     message: `the cache of etcd's binaries cannot be written`,
     tried: `write to ${cache}`,

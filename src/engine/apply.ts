@@ -68,7 +68,8 @@ async function applyToHost<S>(applier: Applier, name: string, changes: Numbered<
 
   try {
     const host = hostOf(applier.connections, name)
-    const result = await host.run([...changes.map(({ change }) => change.script), ...probes.blocks], {
+    const scripts = changes.map(({ change }) => ({ ...change.script, changes: true }))
+    const result = await host.run([...scripts, ...probes.blocks], {
       what: changes.map(({ change }) => change.what).join(', '),
       signal: applier.signal,
       timeoutMs: changes.reduce((sum, { change }) => sum + change.timeoutMs, applier.timeoutMs(name)),

@@ -62,7 +62,7 @@ export async function withdrawIntent(intent: Intent, context: Writer): Promise<v
 /** This run does not hold the locks of these hosts, so it deletes only copies of its own record. */
 async function removeElsewhere({ elsewhere, hostPath, operation, notOn }: Intent, context: Writer): Promise<void> {
   const hosts = [...(elsewhere ?? [])].flatMap(([, each]) => (each.kind === 'connected' ? [each.host] : []))
-  const script = { text: removeCopy, args: [hostPath, `"since": ${JSON.stringify(operation.since)}`] }
+  const script = { text: removeCopy, args: [hostPath, `"since": ${JSON.stringify(operation.since)}`], changes: true }
   // If a copy remains, the next command finds it and prints how to end the operation.
   await Promise.allSettled(
     hosts

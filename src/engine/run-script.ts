@@ -9,7 +9,8 @@ export interface ScriptResult {
 
 /** Runs a single script. As with `Host.run`, a failed script is a result. */
 export async function runScript(host: Host, script: Script, options: RunOptions): Promise<ScriptResult> {
-  const { blocks, stderr } = await host.run([script], options)
+  const changes = options.fence !== undefined || script.files !== undefined
+  const { blocks, stderr } = await host.run([changes ? { changes, ...script } : script], options)
   const { code, stdout } = blocks[0] ?? { code: -1, stdout: '' }
   return { code, stdout, stderr }
 }

@@ -44,6 +44,11 @@ export interface Script {
    * renamed together. If the script does not call it (`[ … ] || install_files`), the host ignores the files.
    */
   files?: readonly FilePut[]
+  /**
+   * The script changes files. Before it counts as ended, the host syncs the file systems of the system's directories, of its files, and of
+   * its arguments that are absolute paths. The engine sets this for each change, and for each script with a fence or with files.
+   */
+  changes?: boolean
 }
 
 /** A file to install on a host. Its directory must exist. */

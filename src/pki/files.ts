@@ -1,10 +1,11 @@
+import { writeFiles } from '../base/durable-files.ts'
 import { refusedError } from '../base/errors.ts'
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Secret } from '../base/secret.ts'
 import type { KeyPair } from './ca.ts'
 import { bundleOf, readCertificate, readCertificates, type Certificate } from './certificate.ts'
-import { replaceFile, type Files } from './publish.ts'
+import { type Files } from './publish.ts'
 import type { Authority, IssuedLeaf } from './state.ts'
 
 /**
@@ -68,7 +69,7 @@ export function loadCaKey(folder: string, { revision, kinds }: CaPlace): Secret 
 
 /** Replaces the key with its encrypted form. The rename ensures that one complete key always exists. */
 export async function replaceCaKey(folder: string, { revision, kinds }: CaPlace, key: Secret): Promise<void> {
-  await replaceFile(join(folder, String(revision), caFile(kinds, 'ca.key')), key)
+  writeFiles([{ path: join(folder, String(revision), caFile(kinds, 'ca.key')), content: key, mode: 0o600 }])
 }
 
 export function loadLeaf(folder: string, { kind, name, revision }: IssuedLeaf): KeyPair {

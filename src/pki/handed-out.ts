@@ -1,7 +1,7 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 
-import { makeDirectory } from '../base/make-directory.ts'
+import { removePath, writeFiles } from '../base/durable-files.ts'
 import { newestOf } from './client-files.ts'
 import type { PkiStore, StoredLeaf } from './store.ts'
 
@@ -17,16 +17,14 @@ export function handedOut(store: PkiStore, name: string): StoredLeaf | undefined
 export function keepHandedOut(store: PkiStore, previous: StoredLeaf): StoredLeaf {
   const older = kept(store, previous.name)
   if (older !== undefined) return older
-  const path = pathOf(store, previous.name)
-  makeDirectory(dirname(path), 0o700)
-  writeFileSync(path, `${previous.serial}\n`, { mode: 0o600 })
+  writeFiles([{ path: pathOf(store, previous.name), content: `${previous.serial}\n`, mode: 0o600 }])
   return previous
 }
 
 /** Records that the user has the newest certificate of this client. */
 export function noteExported(store: PkiStore, name: string): void {
   try {
-    rmSync(pathOf(store, name), { force: true })
+    removePath(pathOf(store, name))
   } catch {
     // An export also works with a read-only copy of pki/.
   }

@@ -1,7 +1,7 @@
+import { hideFromGit, makeDirectory } from '../base/durable-files.ts'
 import { refusedError } from '../base/errors.ts'
-import { readFile, readdir, writeFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { makeDirectory } from '../base/make-directory.ts'
 import type { Signer, Tls } from '../inventory/model.ts'
 import { refuseUnsafe } from './access.ts'
 import { leafKinds, makePeerCa, ownCaTitle } from './authorities.ts'
@@ -20,7 +20,7 @@ import {
   stateFile,
   type StorableCa,
 } from './files.ts'
-import { hasCode, publish, sync, type Files } from './publish.ts'
+import { hasCode, publish, type Files } from './publish.ts'
 import { withRevoked } from './revocations.ts'
 import {
   firstState,
@@ -95,7 +95,7 @@ async function create(
   const state = { ...own, authorities: [...own.authorities, ...signers.map((ca) => authorityOf(ca, 1))] }
   const folder = clusterFolder(dir, state.cluster)
   refuseUnsafe(dirname(folder), folder)
-  await makeRoot(dirname(folder))
+  makeRoot(dirname(folder))
   const ca = await makeFirst()
   const caFiles = await closedCaFiles({ folder, places: [], passphrase }, [ca, ...signers])
   const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
@@ -216,12 +216,9 @@ function within(folder: string, files: Files): Files {
   return Object.fromEntries(Object.entries(files).map(([path, content]) => [join(folder, path), content]))
 }
 
-/** The .gitignore keeps the private keys out of any Git repository around this directory. */
-async function makeRoot(root: string): Promise<void> {
-  const made = makeDirectory(root, 0o700)
-  if (made !== undefined) await sync(dirname(made))
-  const ignored = await readFile(join(root, '.gitignore'), 'utf8').catch(absent)
-  if (!ignored) await writeFile(join(root, '.gitignore'), '*\n', { mode: 0o600 })
+function makeRoot(root: string): void {
+  makeDirectory(root, 0o700)
+  hideFromGit(root)
 }
 
 async function list(folder: string): Promise<string[]> {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { renamePath, syncPath } from '../base/durable-files.ts'
 import { DeployError, usageError } from '../base/errors.ts'
 import { Secret } from '../base/secret.ts'
 
@@ -19,9 +20,8 @@ export async function publish(parent: string, name: string, files: Files): Promi
     const folders = new Set(Object.keys(files).map((path) => dirname(join(temporary, path))))
     for (const folder of folders) await mkdir(folder, { recursive: true, mode: 0o700 })
     await Promise.all(Object.entries(files).map(([path, content]) => write(join(temporary, path), content)))
-    for (const folder of withParents(folders, temporary)) await sync(folder)
-    await rename(temporary, join(parent, name))
-    await sync(parent)
+    for (const folder of withParents(folders, temporary)) syncPath(folder)
+    renamePath(temporary, join(parent, name))
     return 'published'
   } catch (cause) {
     await rm(temporary, { recursive: true, force: true })
@@ -30,29 +30,6 @@ export async function publish(parent: string, name: string, files: Files): Promi
     // rename(2) replaces only an empty directory.
     if (hasCode(cause, 'ENOTEMPTY') || hasCode(cause, 'EEXIST')) return 'taken'
     throw cannotWrite(join(parent, name), cause)
-  }
-}
-
-/** Writes a file beside the old one, then replaces the old one with a rename. */
-export async function replaceFile(path: string, content: Secret): Promise<void> {
-  const temporary = `${path}${prefix}${randomBytes(6).toString('hex')}`
-  try {
-    await write(temporary, content)
-    await rename(temporary, path)
-    await sync(dirname(path))
-  } catch (cause) {
-    await rm(temporary, { force: true })
-    throw cannotWrite(path, cause)
-  }
-}
-
-/** Without this, a power failure can lose the name of a file although the file itself was synced. */
-export async function sync(folder: string): Promise<void> {
-  const handle = await open(folder, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
   }
 }
 
@@ -89,14 +66,13 @@ async function removeAbandoned(parent: string): Promise<void> {
   }
 }
 
-async function write(path: string, content: string | Uint8Array | Secret): Promise<void> {
-  const file = await open(path, 'wx', 0o600)
-  try {
-    await file.writeFile(content instanceof Secret ? content.reveal() : content)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+/** Unlike `writeFiles`, this syncs the many files of a revision in parallel. */
+function write(path: string, content: Files[string]): Promise<void> {
+  return writeFile(path, content instanceof Secret ? content.reveal() : content, {
+    flag: 'wx',
+    mode: 0o600,
+    flush: true,
+  })
 }
 
 /** All directories up to `top`, the deepest first. */

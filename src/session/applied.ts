@@ -2,11 +2,11 @@ import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 
+import { writeFiles } from '../base/durable-files.ts'
 import { isSameMember } from '../desired/recorded-members.ts'
 import type { Cluster, Machine, Node } from '../inventory/model.ts'
 import { isSamePlace } from '../pki/state.ts'
 import type { PkiStore } from '../pki/store.ts'
-import { writeFiles } from './write-files.ts'
 
 /** The keys of an inventory that describe the cluster. The others belong to the controller that reads it. */
 const keys = ['version', 'nodes', 'tls', 'paths', 'service', 'backup', 'auth', 'deliveries'] as const
@@ -31,7 +31,7 @@ export async function recordApplied(store: PkiStore, whole: Cluster): Promise<vo
   const { clusterId } = store.formed
   const file: AppliedFile = { v: 1, clusterId, cluster: described(cluster), binaries: cluster.binaries }
   await removeUnfinished(store)
-  await writeFiles([{ path: pathOf(store), content: `${JSON.stringify(file, undefined, 2)}\n`, mode: 0o600 }])
+  writeFiles([{ path: pathOf(store), content: `${JSON.stringify(file, undefined, 2)}\n`, mode: 0o600 }])
 }
 
 /**

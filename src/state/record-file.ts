@@ -1,7 +1,7 @@
-import { open, readFile, rename, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 
-import { makeDirectory } from '../base/make-directory.ts'
+import { removePath, writeFiles } from '../base/durable-files.ts'
 import { localOperationText, parseOperation, type LocalRecord, type OperationRecord } from '../engine/operation.ts'
 import { refuseUnwritable } from '../pki/writable.ts'
 
@@ -9,7 +9,7 @@ export function recordFile(path: string): LocalRecord {
   return {
     read: () => readOperation(path),
     write: (operation) => writeOperation(path, operation),
-    remove: () => rm(path, { force: true }),
+    remove: async () => removePath(path),
     refuseUnwritable: (contents) => refuseUnwritable(dirname(path), contents),
   }
 }
@@ -23,14 +23,5 @@ export async function readOperation(path: string): Promise<OperationRecord | und
 }
 
 export async function writeOperation(path: string, operation: OperationRecord): Promise<void> {
-  makeDirectory(dirname(path), 0o700)
-  const temporary = `${path}.${process.pid}.tmp`
-  const file = await open(temporary, 'w', 0o600)
-  try {
-    await file.writeFile(localOperationText(operation))
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-  await rename(temporary, path)
+  writeFiles([{ path, content: localOperationText(operation), mode: 0o600 }])
 }

@@ -1,7 +1,6 @@
-import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-import { makeDirectory } from '../base/make-directory.ts'
+import { hideFromGit, makeDirectory } from '../base/durable-files.ts'
 import type { LocalRecord } from '../engine/operation.ts'
 import type { Cluster, RevealSecret } from '../inventory/model.ts'
 import { createAdoptedPki, createPki, createPkiFrom, openPki, type AdoptedPki, type ImportedCa } from '../pki/open.ts'
@@ -62,7 +61,6 @@ export function openState(
 
 function makeSnapshotFolder(folder: string): string {
   makeDirectory(folder, 0o700)
-  // Snapshots contain all data, secrets too, so keep them out of Git.
-  writeFileSync(join(folder, '.gitignore'), '*\n', { mode: 0o600 })
+  hideFromGit(folder)
   return folder
 }

@@ -8,5 +8,5 @@ write_sums() {
     echo "# etcd $version"
     while [ $# -ge 2 ]; do echo "$1 $(stat -c '%s %Y' "$folder/${2##*/}") $2"; shift 2; done
   } >"$sums.new"
-  chmod 644 "$sums.new"; mv "$sums.new" "$sums"
+  chmod 644 "$sums.new"; move_file "$sums.new" "$sums"
 }

@@ -7,7 +7,7 @@ copy() {
   [ -d "$1/member" ] && [ ! -e "$1/$name" ] || return 0
   rm -rf -- "$1/$name.partial"
   cp -a -- "$1/member" "$1/$name.partial"
-  mv -- "$1/$name.partial" "$1/$name"
+  move_file "$1/$name.partial" "$1/$name"
 }
 [ -z "$wal" ] || copy "$wal"
 copy "$data"

@@ -2,10 +2,9 @@ import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
 
+import { writeFiles } from '../../base/durable-files.ts'
 import { refusedError } from '../../base/errors.ts'
-import { makeDirectory } from '../../base/make-directory.ts'
-import { Secret } from '../../base/secret.ts'
-import { hasCode, replaceFile } from '../../pki/publish.ts'
+import { hasCode } from '../../pki/publish.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { refuseUnwritable } from '../../pki/writable.ts'
 
@@ -57,8 +56,7 @@ function storedFile<T>(name: string, schema: z.ZodType<T>): StoredFile<T> {
     async write(store, value) {
       const path = pathIn(store)
       refuseUnwritable(dirname(path), 'facts about users and their logins')
-      makeDirectory(dirname(path), 0o700)
-      await replaceFile(path, new Secret(`${JSON.stringify(value, undefined, 2)}\n`))
+      writeFiles([{ path, content: `${JSON.stringify(value, undefined, 2)}\n`, mode: 0o600 }])
     },
   }
 }

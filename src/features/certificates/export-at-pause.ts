@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 
+import { writeFiles } from '../../base/durable-files.ts'
 import { clientRequest } from '../../desired/client-certificate.ts'
 import { handoutFiles, newestOf } from '../../pki/client-files.ts'
-import { writeFiles } from '../../session/write-files.ts'
 import { recordPause, type Intent } from '../../engine/intent.ts'
 import type { Outcome } from '../../engine/run-context.ts'
 import { bundleOf } from '../../pki/certificate.ts'
@@ -56,7 +56,7 @@ async function writeForClients(
 ): Promise<{ folder: string; leaves: StoredLeaf[] }> {
   const leaves = await clientLeaves(session, store, observed)
   const folder = join(store.folder, 'clients')
-  await writeFiles([
+  writeFiles([
     { path: join(folder, 'ca.crt'), content: bundleOf(store.clientTrust()), mode: 0o600 },
     ...leaves.flatMap((leaf) =>
       handoutFiles(store, leaf).map(({ name, content }) => ({

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { lstat, readFile } from 'node:fs/promises'
 
+import { writeFiles } from '../../base/durable-files.ts'
 import { clientRequest, type ClientWishes } from '../../desired/client-certificate.ts'
 import { handoutFiles } from '../../pki/client-files.ts'
 import { noteExported } from '../../pki/handed-out.ts'
-import { writeFiles } from '../../session/write-files.ts'
 import { refusedError } from '../../base/errors.ts'
 import { backdated } from '../../pki/backdated.ts'
 import { matchesKey, readCertificate, readCertificates, type Certificate } from '../../pki/certificate.ts'
@@ -61,7 +61,7 @@ export async function confirmOverwrite(
 }
 
 export async function writeClientFiles(store: PkiStore, leaf: StoredLeaf, directory: string): Promise<void> {
-  await writeFiles(handoutFiles(store, leaf).map(({ name, ...file }) => ({ ...file, path: join(directory, name) })))
+  writeFiles(handoutFiles(store, leaf).map(({ name, ...file }) => ({ ...file, path: join(directory, name) })))
   noteExported(store, leaf.name)
 }
 

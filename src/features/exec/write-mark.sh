@@ -6,9 +6,7 @@ phase=$3
 if [ "$phase" = may-reboot ]; then
   if needs_reboot ''; then phase=must-reboot; else phase=must-start; fi
 fi
-# After a power cut, the mark must not claim work that the disk has lost.
+# After a power cut, the mark must not claim work that the disk has lost. The user's command may have written to any file system.
 case $phase in must-reboot | must-start) sync ;; esac
 printf '%s %s %s\n' "$2" "$phase" "$boot" | cat >"$1.new"
-sync "$1.new"
-mv -f "$1.new" "$1"
-sync "${1%/*}"
+move_file "$1.new" "$1"

@@ -62,7 +62,7 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
       const result = resultOf(code, soFar)
       // A last line with `running` counts as interrupted.
       if (last === undefined || result === (last === 'running' ? 'interrupted' : last)) return
-      const script = { text: 'printf "%s\\n" "$2" >>"$1"', args: [path, lineOf(result)] }
+      const script = { text: 'printf "%s\\n" "$2" >>"$1"', args: [path, lineOf(result)], changes: true }
       const options = { what: 'record the result', signal: AbortSignal.timeout(patienceMs), timeoutMs: patienceMs }
       const hosts = [...written].map((name) => connections.get(name))
       await Promise.allSettled(

@@ -1,7 +1,8 @@
-import { createWriteStream, renameSync, rmSync } from 'node:fs'
+import { createWriteStream, rmSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 
+import { renamePath } from '../../base/durable-files.ts'
 import { DeployError } from '../../base/errors.ts'
 import { changeRecords } from '../../etcd/snapshot/changes.ts'
 import { writeContinued } from '../../etcd/snapshot/continued-file.ts'
@@ -50,7 +51,7 @@ export async function replayJournal({ base, journal, revision, file, signal, onP
       signal,
     )
     if ('misfit' in result) throw misfit(base.file, result.misfit)
-    renameSync(part, file)
+    renamePath(part, file)
     return result.defaultLeases
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error

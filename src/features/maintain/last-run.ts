@@ -56,7 +56,7 @@ export function nextRecord(
 /** Needs no lock, as the file is replaced whole. Returns the hosts on which it has failed. */
 export function writeRecord(session: Session, record: RunRecord): Promise<string[]> {
   const { maintained, formed } = layoutOf(session.cluster)
-  const text = '[ ! -e "$2" ] || { printf "%s\\n" "$3" >"$1.new" && mv -f "$1.new" "$1"; }'
+  const text = '[ ! -e "$2" ] || { printf "%s\\n" "$3" >"$1.new" && move_file "$1.new" "$1"; }'
   return onAll(session, 'record the run', { text, args: [maintained, formed, JSON.stringify(record)] })
 }
 
@@ -71,7 +71,7 @@ async function onAll(session: Session, what: string, script: Script): Promise<st
   const failed = [...connections].map(async ([name, connection]) => {
     if (connection.kind !== 'connected') return [name]
     const options = { what, signal, timeoutMs: timeoutMs(name) }
-    const result = await runScript(connection.host, script, options).catch(() => undefined)
+    const result = await runScript(connection.host, { ...script, changes: true }, options).catch(() => undefined)
     return result?.code === 0 ? [] : [name]
   })
   return (await Promise.all(failed)).flat()

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 
+import { writeFiles } from '../../base/durable-files.ts'
 import { prometheusName as name } from '../../desired/client-certificate.ts'
 import { isClientRevoked } from '../../desired/revoked-clients.ts'
 import { refusedError } from '../../base/errors.ts'
@@ -10,7 +11,6 @@ import { isDue } from '../../pki/reissue.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { confirmOverwrite, issueClient, writeClientFiles } from '../certificates/api.ts'
 import { needStore, type LocalSession } from '../../session/local-session.ts'
-import { writeFiles } from '../../session/write-files.ts'
 import { targetOf, type TlsFiles } from './scrape.ts'
 
 /** Writes what Prometheus needs for https into `out`, and returns the paths that these files have in `dir`. */
@@ -24,7 +24,7 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
   const store = needStore(session)
   if (cluster.tls.mode === 'server') {
     await confirmOverwrite(session, store, out, name)
-    await writeFiles([{ path: join(out, 'ca.crt'), content: bundleOf(store.clientTrust()), mode: 0o644 }])
+    writeFiles([{ path: join(out, 'ca.crt'), content: bundleOf(store.clientTrust()), mode: 0o644 }])
     printNote(`${out}: ca.crt`)
     return { ca_file: join(dir, 'ca.crt') }
   }

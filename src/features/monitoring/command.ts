@@ -3,11 +3,11 @@ import { join, resolve } from 'node:path'
 
 import { stringify } from 'yaml'
 
+import { writeFiles } from '../../base/durable-files.ts'
 import { exitCode, type ExitCode } from '../../base/errors.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { withLocalSession, type LocalSession } from '../../session/local-session.ts'
 import type { CommonOptions } from '../../session/options.ts'
-import { writeFiles } from '../../session/write-files.ts'
 import { rulesOf } from './alert.ts'
 import { issuesCertificate, writeCertificates } from './certificates.ts'
 import { dashboardOf } from './dashboard.ts'
@@ -38,7 +38,7 @@ export function monitoring(options: MonitoringOptions): Promise<ExitCode> {
       [names.rules]: `# ${mark}\n# ${credit}\n${yamlText({ groups: [{ name: `etcd-${cluster.name}`, rules }] })}`,
       [names.dashboard]: `${JSON.stringify({ description: mark, ...dashboardOf(cluster) }, undefined, 2)}\n`,
     })
-    await writeFiles(files.map(([name, content]) => ({ path: join(out, name), content, mode: 0o644 })))
+    writeFiles(files.map(([name, content]) => ({ path: join(out, name), content, mode: 0o644 })))
     printNote(`${out}: ${Object.values(names).join(', ')}`)
     printNote(`Prometheus scrapes ${targets.map(({ scheme, address }) => `${scheme}://${address}`).join(', ')}`)
     if (cluster.backup === undefined) printNote('the inventory sets no backup, so no alert watches backups')

@@ -7,9 +7,8 @@ take_next() {
   for name in etcdutl etcdctl etcd; do
     [ -e "$next/$name" ] || continue
     ed_label "$next/$name" "$bin/$name"
-    mv -f -- "$next/$name" "$bin/$name"
+    move_file "$next/$name" "$bin/$name"
   done
-  mv -f -- "$next/sums" "$next_sums"
+  move_file "$next/sums" "$next_sums"
   rm -rf -- "$next"
-  sync "$bin"
 }

@@ -5,7 +5,7 @@ one_way=$1; shift
 . ./take-next.sh
 
 replace_files() {
-  [ -z "$one_way" ] || : >"$previous/one-way"
+  [ -z "$one_way" ] || { : >"$previous/one-way"; save_changes; }
   install_files
   take_next
 }

@@ -1,8 +1,8 @@
+import { appendToFile, makeDirectory } from '../../base/durable-files.ts'
 import { refusedError } from '../../base/errors.ts'
-import { appendFile, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { ServerHostKeyAlgorithm } from 'ssh2'
-import { makeDirectory } from '../../base/make-directory.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 import { encodeLike, withoutUtf16 } from '../../base/text-file.ts'
 import { expandHome } from '../home.ts'
@@ -91,5 +91,5 @@ export async function remember(file: string, line: string): Promise<void> {
   const before = await readFile(file).catch(() => Buffer.alloc(0))
   const text = withoutUtf16(before).toString()
   const added = `${text === '' || text.endsWith('\n') ? '' : '\n'}${line}\n`
-  await appendFile(file, encodeLike(before, added, 'appended'), { mode: 0o600 })
+  appendToFile({ path: file, content: encodeLike(before, added, 'appended'), mode: 0o600 })
 }

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { takePipe, type Beside } from './beside-sudo.ts'
 import type { FilePut, Script } from '../host.ts'
 import { quote } from '../../base/quote.ts'
@@ -8,7 +9,18 @@ export const prelude = shellFile(import.meta.url, './prelude.sh')
 
 /** Runs the blocks one after the other, and prints a mark before and after each. */
 export function composeBlocks(blocks: readonly Script[], afterFailure: 'stop' | 'continue'): string {
-  return blocks.map((block, index) => composeBlock(block, index, afterFailure)).join('\n')
+  const texts = blocks.map((block, index) => composeBlock(block, index, afterFailure))
+  const changing = blocks.filter(({ changes }) => changes === true)
+  if (changing.length === 0) return texts.join('\n')
+  const paths = new Set([...systemFolders, ...changing.flatMap(pathsOf)])
+  return [`ed_find_disks ${[...paths].map(quote).join(' ')}`, ...texts].join('\n')
+}
+
+/** Programs such as systemctl and useradd write here, although no argument names these directories. */
+const systemFolders = ['/etc', '/var/lib', '/usr/local', '/opt']
+
+function pathsOf({ args = [], files = [] }: Script): string[] {
+  return [...args.filter((arg) => /^\/[^\n]*$/.test(arg)), ...files.map(({ path }) => posix.dirname(path))]
 }
 
 /**
@@ -34,6 +46,8 @@ function composeBlock(block: Script, index: number, afterFailure: 'stop' | 'cont
     `set -- ${(block.args ?? []).map(quote).join(' ')}`,
     `eval ${quote(block.text)} )`,
     `ed_code=$?`,
+    // Also after a failure, as the script may have rolled its change back.
+    ...(block.changes === true ? ['save_changes || [ "$ed_code" -ne 0 ] || ed_code=1'] : []),
     `ed_mark end ${index} "$ed_code"`,
     afterFailure === 'stop' ? `[ "$ed_code" -eq 0 ] || { ed_done; exit 0; }` : ':',
   ].join('\n')

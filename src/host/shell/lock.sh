@@ -23,6 +23,8 @@ ed_end_scripts() { # folder
   done
   # shellcheck disable=SC2086 # One process a word
   ed_resume $ed_parents
+  # The next run takes for done what an ended script has left, so that must be on the disks.
+  [ -z "$ed_parents" ] || save_changes || :
 }
 
 # sudo stops itself if its child is stopped. Without SIGCONT it would never continue, and the killed child would remain as a zombie.
@@ -77,7 +79,8 @@ ed_log() { # log
   ed_line=$(timeout 5 sh -c 'IFS= read -r line && printf %s "$line"') || return 0
   [ -d "${1%/*}" ] || mkdir -p -- "${1%/*}"
   printf '%s\n' "$ed_line" >>"$1"
-  [ -z "$(sed -n 2000p "$1")" ] || { tail -n 1000 "$1" >"$1.new" && mv -f "$1.new" "$1"; } || rm -f "$1.new"
+  [ -z "$(sed -n 2000p "$1")" ] || { tail -n 1000 "$1" >"$1.new" && move_file "$1.new" "$1"; } || rm -f "$1.new"
+  ed_sync "$1$ed_nl"
 }
 
 ed_hold() { # log

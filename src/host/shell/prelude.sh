@@ -13,6 +13,8 @@ ed_nl='
 ed_mark() { printf '%s %s\n' "$ed_nonce" "$*"; }
 ed_done() { ed_mark 'done'; printf '%s done\n' "$ed_nonce" >&2; }
 
+. ./durable.sh
+
 # Reports each second by how many of $1 bytes the file or directory $2 has grown. For /proc/PID, it counts what that process has read or
 # mapped. It ends when the size falls again, at `end_report`, or with the calling shell. Call it where stdout is not redirected. Small
 # amounts are not worth the processes.

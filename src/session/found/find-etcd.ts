@@ -59,7 +59,11 @@ async function lendEtcdctl(host: Host, { version }: FoundEtcd, { cluster, emit, 
   if (etcdctl === undefined)
     throw new DeployError({ host: host.name, message: 'the source of binaries has no etcdctl' })
   const path = `${folder}/etcdctl`
-  const lent = await runScript(host, { text: lend, args: [folder], files: [{ ...etcdctl, path }] }, options)
+  const lent = await runScript(
+    host,
+    { text: lend, args: [folder], files: [{ ...etcdctl, path }], changes: false },
+    options,
+  )
   if (lent.code === 0) return path
   throw new DeployError({ host: host.name, message: 'etcdctl could not be lent to the host', answered: lent.stderr })
 }

@@ -1,6 +1,7 @@
-import { lstat, realpath, stat, writeFile } from 'node:fs/promises'
+import { lstat, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { createFile } from '../../base/durable-files.ts'
 import { DeployError, usageError } from '../../base/errors.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { tryInventory } from '../../inventory/trial.ts'
@@ -30,5 +31,5 @@ export async function createInventory(file: string, text: string, cluster: Clust
       tried: text,
       answered: 'why' in read ? read.why : JSON.stringify(read.cluster),
     })
-  await writeFile(file, text, { flag: 'wx' })
+  createFile({ path: file, content: text, mode: 0o666 })
 }

@@ -1,7 +1,7 @@
 import { accessSync, constants, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 
-import { writeFiles } from '../write-files.ts'
+import { writeFiles } from '../../base/durable-files.ts'
 import { DeployError, exitCode } from '../../base/errors.ts'
 import { pathText } from '../../inventory/describe.ts'
 import { editInventory, shown, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
@@ -75,7 +75,7 @@ export async function changeInventoryFile(
       message: `${file} was changed meanwhile; nothing was written`,
       next: 'run the same command again',
     })
-  await writeFiles([{ path, content: encodeLike(before, edited.text), mode: statSync(path).mode & 0o777 }])
+  writeFiles([{ path, content: encodeLike(before, edited.text), mode: statSync(path).mode & 0o777 }])
   sharing?.inventoryEdited(edited.cluster)
   for (const { name, lines } of stillNamed(edited.text, change.outdated, edited.cluster))
     emit({ type: 'warning', message: `${file}: ${linesText(lines)} ${name}`, next: ['if this is outdated, edit it'] })

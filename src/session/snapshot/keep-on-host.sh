@@ -19,6 +19,4 @@ timeout -k 5 "$deadline" "$etcdctl" snapshot save "$folder/db" >"$folder/log" 2>
 end_report
 set -- "$folder/db"
 . ./verify-checksum.sh
-sync -- "$1"
-mv -T -- "$1" "$file"
-sync -- "$directory"
+move_file "$1" "$file"

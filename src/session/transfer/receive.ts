@@ -2,6 +2,7 @@ import { writeSync } from 'node:fs'
 import { open, rm, type FileHandle } from 'node:fs/promises'
 import { basename, dirname, resolve } from 'node:path'
 
+import { syncPath } from '../../base/durable-files.ts'
 import { DeployError } from '../../base/errors.ts'
 import type { Emit } from '../../engine/events.ts'
 import { newGrowth, setSize } from '../../etcd/snapshot/growth.ts'
@@ -136,12 +137,7 @@ async function keep(handle: FileHandle, earlierSync: Promise<void>, part: string
   await earlierSync
   await handle.sync()
   giveName(part, file)
-  const folder = await open(dirname(file), 'r')
-  try {
-    await folder.sync()
-  } finally {
-    await folder.close()
-  }
+  syncPath(dirname(file))
 }
 
 class NotWritten extends DeployError {}

@@ -13,5 +13,4 @@ read -r expected <&3
 [ "${sum%% *}" = "$expected" ] || { echo "$part: a piece arrived with checksum ${sum%% *}, expected $expected" >&2; exit 1; }
 [ $((offset + length)) = "$size" ] || exit 0
 truncate -s "$size" -- "$part"
-sync -- "$part"
-mv -f -- "$part" "$file"
+move_file "$part" "$file"

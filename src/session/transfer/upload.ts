@@ -61,7 +61,8 @@ export async function uploadSnapshot(
         return source.digest()
       }
       const input = framesOf(piece, { ...source, digest })
-      await run({ text: takePiece, args }, { input, timeoutMs: isLast ? longMs : stallMs })
+      // The last piece syncs the whole file. A run that resumes compares the part that has arrived.
+      await run({ text: takePiece, args, changes: false }, { input, timeoutMs: isLast ? longMs : stallMs })
     })
   }
   await task(emit, { id: `upload-${host.name}`, what, host: host.name }, (onProgress) =>

@@ -5,7 +5,7 @@ add_missing_backups() {
     ! backed_up_paths | grep -qxF -- "$path" || continue
     if [ "$name" != - ]; then
       more=more$(grep -c '' "$previous/list" || :)
-      mv "$previous.new/$name" "$previous/$more"; name=$more
+      move_file "$previous.new/$name" "$previous/$more"; name=$more
     fi
     echo "$name $path" >>"$previous/list"
   done <"$previous.new/list"

@@ -9,8 +9,7 @@ must_reach "${1:-}" "${2:-}"
 if [ "$replaced" ]; then
   # shellcheck disable=SC2086 # One path a word
   back_up_to "$previous.new" $replaced
-  if [ -e "$previous/list" ]; then add_missing_backups; else rm -rf "$previous"; mv "$previous.new" "$previous"; fi
-  sync "$previous" "${previous%/*}"
+  if [ -e "$previous/list" ]; then add_missing_backups; save_changes; else rm -rf "$previous"; move_file "$previous.new" "$previous"; fi
   replace_files
   systemctl daemon-reload
 fi

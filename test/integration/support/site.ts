@@ -34,7 +34,13 @@ export interface SiteOptions extends Partial<Omit<Inventory, 'nodes'>> {
 
 const testVersion = '3.6.17'
 
-export async function newSite({ nodes, user = 'deploy', from, parent = tmpdir(), ...keys }: SiteOptions): Promise<Site> {
+export async function newSite({
+  nodes,
+  user = 'deploy',
+  from,
+  parent = tmpdir(),
+  ...keys
+}: SiteOptions): Promise<Site> {
   const folder = mkdtempSync(join(parent, 'etcd-deploy-test-'))
   if (from !== undefined) copyFolder(from.folder, folder)
   const file = join(folder, 'inventory.ts')

@@ -3,13 +3,13 @@
 active_units() { systemctl list-units --plain --no-legend --full --state=active --type=service,socket,timer,path,target | sed 's/ .*//' | sort; }
 record_active_units() {
   active_units | { grep -vxF -e "$unit" -e "$tool" || :; } >"$adopted/units.new"
-  mv "$adopted/units.new" "$adopted/units"
+  move_file "$adopted/units.new" "$adopted/units"
 }
 # Before a resumed run changes anything: a unit that was stopped or has ended since the interruption must not be started.
 forget_stopped_units() {
   [ -e "$adopted/units" ] || return 0
   systemctl list-units --plain --no-legend --full --state=active,activating,failed | sed 's/ .*//' | sort | comm -12 - "$adopted/units" >"$adopted/units.new"
-  mv "$adopted/units.new" "$adopted/units"
+  move_file "$adopted/units.new" "$adopted/units"
 }
 lost_units() {
   [ -e "$adopted/units" ] || return 0

@@ -18,7 +18,7 @@ if [ "$found" ] && [ "$pid" = "${found_pid:-}" ]; then
   printf '%s\n' "$found_url" "$found_ca" "$found_cert" "$found_key" >"$adopted/access"
 fi
 : >"$state/adopting"
-sync "$state"
+save_changes
 install_files
 systemctl daemon-reload
 # A run that resumes after the previous etcd has ended compares with the records of the first run.
@@ -36,7 +36,10 @@ found='' pid='' etcdctl=$own_etcdctl admin_ca=$own_ca admin_cert=$own_cert admin
 failed=
 end_previous "$previous_pid" || failed=yes
 if [ -z "$failed" ]; then
+  # After a power cut, only one of both units may start, and only on data that its account owns.
+  save_changes
   take_data
+  save_changes
   systemctl enable "$unit" >/dev/null 2>&1
   state starting
   restarts_before=0

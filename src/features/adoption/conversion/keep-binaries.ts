@@ -55,6 +55,7 @@ async function copyPrograms(
       const script = {
         text: copyBinaries,
         args: [pid, etcdctl, bin, layoutOf(cluster).binarySums, managedHeader(cluster)],
+        changes: true,
       }
       const { code, stderr } = await runScript(hostOf(connections, name), script, options)
       if (code === 0) return

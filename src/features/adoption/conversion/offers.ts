@@ -12,7 +12,7 @@ import type { Session } from '../../../session/session.ts'
 export async function holdPackages(session: Session, packages: readonly string[]): Promise<boolean> {
   const question = `Put the package ${packages.join(', ')} on hold, so that apt does not remove it by mistake?`
   if (packages.length === 0 || !(await agrees(session, question))) return false
-  const script = { text: 'apt-mark hold "$@" >&2', args: packages }
+  const script = { text: 'apt-mark hold "$@" >&2', args: packages, changes: true }
   return (await runEverywhere(session, script, 'put packages on hold')).every(({ code }) => code === 0)
 }
 

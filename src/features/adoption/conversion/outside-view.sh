@@ -38,8 +38,8 @@ record_outside_view() { # process
     done
     wait
   } >"$adopted/clients.new"
-  mv "$adopted/clients.new" "$adopted/clients"
-  mv "$adopted/sockets.new" "$adopted/sockets"
+  move_file "$adopted/clients.new" "$adopted/clients"
+  move_file "$adopted/sockets.new" "$adopted/sockets"
 }
 changed_sockets() { # process
   [ -e "$adopted/sockets" ] || return 0

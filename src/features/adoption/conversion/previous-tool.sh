@@ -1,12 +1,14 @@
 # Functions that end what starts a found etcd, and start it again. `$adopted` is the directory where its files are kept, `$tool_kind` and `$tool`
 # tell what it is: the name of a unit, or the path of a static Pod's manifest. Each can run again after an interruption.
 
+# Moves a file to another file system. `mv` could lose the only copy in a power cut. The kubelet and systemd ignore names that begin with a dot.
+carry() { cp -aT -- "$1" "${2%/*}/.etcd-deploy.new" && move_file "${2%/*}/.etcd-deploy.new" "$2" && rm -f -- "$1"; }
 . ./previous-unit.sh
 end_previous() { # the process that must end
   case $tool_kind in
   unit) end_unit || return 1 ;;
   manifest)
-    if [ -e "$tool" ]; then mv -- "$tool" "$adopted/manifest"; fi ;;
+    if [ -e "$tool" ]; then carry "$tool" "$adopted/manifest"; fi ;;
   *) return 1 ;;
   esac
   # The kubelet needs up to 20 s to notice that the manifest is gone, and then waits until etcd has ended.
@@ -20,11 +22,7 @@ end_previous() { # the process that must end
 start_previous() {
   case $tool_kind in
   unit) start_unit ;;
-  manifest)
-    # The kubelet ignores names that begin with a dot.
-    if [ -e "$adopted/manifest" ]; then
-      cp -p -- "$adopted/manifest" "${tool%/*}/.etcd-deploy.new" && mv -- "${tool%/*}/.etcd-deploy.new" "$tool" && rm -f "$adopted/manifest"
-    fi ;;
+  manifest) [ ! -e "$adopted/manifest" ] || carry "$adopted/manifest" "$tool" ;;
   esac
 }
 
@@ -33,12 +31,13 @@ start_previous() {
 take_data() {
   if [ ! -e "$adopted/owners" ]; then
     stat -c '%U:%G %a %n' "$data_dir" ${log_dir:+"$log_dir"} "$data_dir/member" >"$adopted/owners.new"
-    mv "$adopted/owners.new" "$adopted/owners"
+    move_file "$adopted/owners.new" "$adopted/owners"
   fi
   if [ "$log_dir" ] && [ ! "${log_dir##*/}" = member ]; then
+    : >"$adopted/log-moved"
+    save_changes
     mkdir -p "$log_dir/member"
     find "$log_dir" -mindepth 1 -maxdepth 1 ! -name member -exec mv -t "$log_dir/member" -- {} +
-    : >"$adopted/log-moved"
   fi
   chown -R "$account" "$data_dir/member" ${log_dir:+"$log_dir"}
   chown "$account" "$data_dir"; chmod 700 "$data_dir"
@@ -46,10 +45,12 @@ take_data() {
 }
 give_data_back() {
   [ -e "$adopted/owners" ] || return 0
-  if [ -e "$adopted/log-moved" ]; then
+  if [ -e "$adopted/log-moved" ] && [ -d "$log_dir/member" ]; then
     find "$log_dir/member" -mindepth 1 -maxdepth 1 -exec mv -t "$log_dir" -- {} +
-    rmdir "$log_dir/member"; rm -f "$adopted/log-moved"
+    rmdir "$log_dir/member"
+    save_changes
   fi
+  rm -f "$adopted/log-moved"
   while read -r owner mode path; do
     case $path in "$data_dir") chown "$owner" "$path" ;; *) chown -R "$owner" "$path" ;; esac
     chmod "$mode" "$path"
@@ -65,6 +66,7 @@ open_way() {
     runuser -u "${account%%:*}" -- test -x "$way" && continue
     owner=$(stat -c %U:%G "$way")
     stat -c '%U:%G %a %n' "$way" >>"$adopted/opened"
+    save_changes
     # A package may set the mode of its own directory again, as Debian's does with each upgrade.
     if [ "$owner" = "$previous" ] && [ "${owner%%:*}" != root ]; then chown "$account" "$way"; fi
     chmod o+x "$way"
@@ -87,8 +89,9 @@ return_to_previous() { # seconds
   stop_waiting
   systemctl disable --now "$unit" >/dev/null 2>&1 || :
   case $(systemctl show "$unit" -p MainPID) in MainPID=0) ;; *) echo "$unit could not be stopped" >&2; return 1 ;; esac
+  save_changes || return 1
   give_data_back
-  start_previous || return 1
+  save_changes && start_previous && save_changes || return 1
   await_previous "$1" || return 1
   start_lost_units
 }

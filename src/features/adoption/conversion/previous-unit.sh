@@ -10,7 +10,7 @@ is_placeholder() { grep -qs '^RemainAfterExit=yes' "$drop_in"; }
 is_kept() { [ -e "$adopted/unit" ] || [ -L "$adopted/unit" ]; }
 write_drop_in() { # lines
   (umask 022; mkdir -p "${drop_in%/*}" && printf '%s\n' "# Written by etcd-deploy adopt: etcd runs as $unit. adopt --revert removes this file." "$@" >"$drop_in.new") &&
-    sync "$drop_in.new" && mv -- "$drop_in.new" "$drop_in"
+    move_file "$drop_in.new" "$drop_in"
 }
 
 end_unit() {
@@ -22,7 +22,7 @@ mask_unit() {
   # Ansible and others replace the mask by their file, but keep a drop-in.
   write_drop_in '[Unit]' "ConditionPathExists=!$adopted/adopted.json" || return 1
   # A unit of our own directory can be masked only after its file has left it.
-  if ! is_masked && { [ -e "$units/$tool" ] || [ -L "$units/$tool" ]; }; then mv -- "$units/$tool" "$adopted/unit" || return 1; fi
+  if ! is_masked && { [ -e "$units/$tool" ] || [ -L "$units/$tool" ]; }; then carry "$units/$tool" "$adopted/unit" || return 1; fi
   ln -sfn /dev/null "$units/$tool" && systemctl daemon-reload
 }
 # A stop would also stop every unit with Requires, BindsTo or PartOf. A restart that ignores dependencies reaches none of them.
@@ -43,9 +43,9 @@ start_unit() {
   how=start is_disabled=''
   if is_placeholder && systemctl is-active -q "$tool"; then how='restart --job-mode=ignore-dependencies'; fi
   if is_masked; then : >"$adopted/was-masked"; rm -f -- "$units/$tool"; fi
-  if is_kept; then mv -- "$adopted/unit" "$units/$tool"; fi
+  if is_kept; then carry "$adopted/unit" "$units/$tool"; fi
   # An earlier release also moved the drop-ins away, and disabled the unit.
-  if [ -e "$adopted/unit.d" ]; then cp -aT -- "$adopted/unit.d" "$units/$tool.d" && rm -rf -- "$adopted/unit.d"; fi
+  if [ -e "$adopted/unit.d" ]; then cp -aT -- "$adopted/unit.d" "$units/$tool.d" && save_changes && rm -rf -- "$adopted/unit.d"; fi
   rm -f -- "$drop_in"; rmdir -- "${drop_in%/*}" 2>/dev/null || :
   systemctl daemon-reload
   [ ! -e "$adopted/enabled" ] || systemctl enable -q "$tool" || is_disabled=yes

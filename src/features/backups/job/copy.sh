@@ -9,7 +9,7 @@ copy_all() { # directory of one cluster
     [ -z "$i_copied" ] || continue
     copying=$1/$each file=$1/$each.db name=$cluster-$each.db
     check_targets
-    copy_with || fail "copyWith could not copy $each.db; the backups on this host are complete. The sandbox of its unit hides /home and /root, and makes /usr, /etc and the data of etcd read-only"
+    copy_and_sync || fail "copyWith could not copy $each.db; the backups on this host are complete. The sandbox of its unit hides /home and /root, and makes /usr, /etc and the data of etcd read-only"
     # Only the description tells which journal continues a copy.
     if [ "${journal_every:-}" ]; then copy_description "$1/$each"; fi
     if [ -f "${shared_state:-}" ]; then copy_beside "$shared_state" "$cluster-$each.state.age"; fi
@@ -32,10 +32,19 @@ copy_beside() { # file, name of its copy
     name=$2 file=$link/$2
     ln -- "$1" "$file" 2>/dev/null || cp -- "$1" "$file" || fail "cannot prepare the copy of $name"
     check_targets
-    copy_with || fail "copyWith could not copy $name"
+    copy_and_sync || fail "copyWith could not copy $name"
   ) || code=$?
   rm -rf "$link"
   [ "$code" = 0 ] || exit 1
+}
+
+# A copy on a local disk must not count as made while it is only in the cache.
+copy_and_sync() {
+  copy_with || return 1
+  for target in $copy_paths; do
+    until [ -d "$target/" ]; do target=${target%/*}; done
+    [ ! -w "$target/" ] || sync -f -- "$target/" 2>/dev/null || sync
+  done
 }
 
 check_targets() {

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 
+import { writeFiles } from '../../../base/durable-files.ts'
 import { refuseReserved } from '../../../desired/client-certificate.ts'
 import { handoutFiles, newestOf, type HandoutFile } from '../../../pki/client-files.ts'
 import { noteExported } from '../../../pki/handed-out.ts'
-import { writeFiles } from '../../../session/write-files.ts'
 import { exitCode, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
 import { makePkcs12 } from '../../../pki/make-pkcs12.ts'
 import type { PkiStore, StoredLeaf } from '../../../pki/store.ts'
@@ -65,7 +65,7 @@ async function replaceIfAllowed({ ask, printNote }: LocalSession, path: string, 
   if (existsSync(path) && !(await ask.confirm(`${path} already exists. Overwrite it?`, '--yes'))) {
     throw refusedError({ message: `nothing was written: ${path} already exists` })
   }
-  await writeFiles([{ path, content, mode: 0o600 }])
+  writeFiles([{ path, content, mode: 0o600 }])
   printNote(`${path}: certificate, key and the CA to trust`)
 }
 

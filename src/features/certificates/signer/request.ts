@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path'
 
+import { writeFiles } from '../../../base/durable-files.ts'
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
 import { ClusterPki } from '../../../desired/cluster-pki.ts'
 import { issueTimes } from '../../../desired/issue-times.ts'
@@ -15,7 +16,6 @@ import { withLocalSession } from '../../../session/local-session.ts'
 import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import { refuseMismatch } from '../../../session/preflight-run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
-import { writeFiles } from '../../../session/write-files.ts'
 import { countText } from '../../../ui/units.ts'
 import { outstanding, refuseUnlessByHand } from './by-hand.ts'
 import { requestAllDue } from './due-requests.ts'
@@ -46,9 +46,7 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
       pending,
       path: join(directory, fileNameOf(cluster.name, pending, all)),
     }))
-    await writeFiles(
-      files.map(({ pending, path }) => ({ path, content: loadRequest(store.folder, pending), mode: 0o644 })),
-    )
+    writeFiles(files.map(({ pending, path }) => ({ path, content: loadRequest(store.folder, pending), mode: 0o644 })))
     for (const { pending, path } of files) note(`${path}: ${describe(pending)}`)
     note(
       files.length === 0

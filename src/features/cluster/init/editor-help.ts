@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { createFile } from '../../../base/durable-files.ts'
 
 /** Editors find the types of an inventory through this file. It already led to them (`there`), was written, or lacks the `advice`. */
 export interface EditorHelp {
@@ -44,7 +45,7 @@ async function addFile(
   const [nearest] = found
   if (nearest !== undefined) return { kind: 'lacking', file: nearest, advice: lacking(nearest) }
   const file = join(folder, name)
-  await writeFile(file, `${JSON.stringify(content, undefined, 2)}\n`, { flag: 'wx' })
+  createFile({ path: file, content: `${JSON.stringify(content, undefined, 2)}\n`, mode: 0o666 })
   return { kind: 'written', file, ...(advice !== undefined && { advice }) }
 }
 

@@ -1,8 +1,9 @@
 import { createReadStream, existsSync, readdirSync } from 'node:fs'
-import { open, rename, rm, stat, writeFile, type FileHandle } from 'node:fs/promises'
+import { open, rm, stat, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { z } from 'zod'
 
+import { createFile, removePath, renamePath, syncPath } from '../../../base/durable-files.ts'
 import { usageError, type DeployError } from '../../../base/errors.ts'
 import { claimPart } from '../../../session/transfer/part-files.ts'
 import { nothingLeftOut, type LeftOut, type Step } from './steps.ts'
@@ -87,17 +88,18 @@ export class UndoFile {
   async begin(): Promise<void> {
     const { cluster, time } = this.header
     const path = join(dirname(this.path), `${cluster}-keys-${time.replaceAll(/[:.]/g, '-')}.undo`)
-    await rename(this.path, path)
+    renamePath(this.path, path)
     this.path = path
-    await writeFile(marker(path), '', { mode: 0o600, flush: true })
+    createFile({ path: marker(path), content: '', mode: 0o600 })
   }
 
   discard(): Promise<void> {
     return rm(this.path, { force: true })
   }
 
-  finish(): Promise<void> {
-    return rm(marker(this.path), { force: true })
+  async finish(): Promise<void> {
+    syncPath(this.path)
+    removePath(marker(this.path))
   }
 
   async *steps(): AsyncGenerator<NumberedStep> {

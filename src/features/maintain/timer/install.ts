@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 
+import { writeFiles } from '../../../base/durable-files.ts'
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { withLocalSession, type LocalSession } from '../../../session/local-session.ts'
-import { writeFiles } from '../../../session/write-files.ts'
 import type { MaintainOptions } from '../command.ts'
 import { dayS, intervals, intervalText } from '../interval.ts'
 import { cronLine, jobOf, markOf, serviceText, timerText, type Job } from './job.ts'
@@ -51,7 +51,7 @@ export function install(options: MaintainOptions): Promise<ExitCode> {
       printNote('add this line to your crontab (crontab -e):')
       text = `${output.cron}\n`
     } else if (mayChange) {
-      await writeFiles(files)
+      writeFiles(files)
       await start(units)
       output.timer = units.timer
       printNote(`${units.timer} runs maintain now, and every ${intervalText(everyS)}`)

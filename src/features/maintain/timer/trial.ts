@@ -1,10 +1,10 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import { writeFiles } from '../../../base/durable-files.ts'
 import { DeployError, DeployErrors, exitCode, type ErrorJson } from '../../../base/errors.ts'
 import { ownUser } from '../../../base/own-user.ts'
 import type { RunEvent } from '../../../engine/events.ts'
-import { writeFiles } from '../../../session/write-files.ts'
 import type { MaintainJson } from '../command.ts'
 import { serviceText, type Job } from './job.ts'
 import { runProgram, type Ended } from './programs.ts'
@@ -32,7 +32,7 @@ async function inSystemd(job: Job, units: Units): Promise<Output> {
   const text = serviceText(job, trialOptions, units.secretsFile)
   const content = `${text}StandardOutput=file:${out}\nStandardError=file:${err}\n`
   try {
-    await writeFiles([{ path, content, mode: 0o644 }])
+    writeFiles([{ path, content, mode: 0o644 }])
     await systemctl(units, 'daemon-reload')
     const started = await runProgram(['systemctl', ...units.scope, 'start', name])
     const [stdout = '', stderr = ''] = await Promise.all(

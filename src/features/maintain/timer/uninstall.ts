@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
-import { readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 
+import { removePath } from '../../../base/durable-files.ts'
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { CommonOptions } from '../../../session/options.ts'
@@ -40,7 +41,7 @@ async function removeTimer(cluster: Cluster): Promise<string | undefined> {
   await systemctl(units, 'stop', `${units.name}.service`)
   // This fails if the last run has succeeded, and systemd has forgotten the service.
   await runProgram(['systemctl', ...units.scope, 'reset-failed', `${units.name}.service`])
-  for (const path of [units.timer, units.service]) await rm(path, { force: true })
+  for (const path of [units.timer, units.service]) removePath(path)
   await systemctl(units, 'daemon-reload')
   return units.timer
 }

@@ -73,7 +73,11 @@ export function uploadDirectory(cluster: Cluster, host: NodeName): string {
 }
 
 async function change({ connections, signal }: Session, host: NodeName, what: string, script: Script): Promise<void> {
-  const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 300_000 })
+  const result = await runScript(
+    hostOf(connections, host),
+    { ...script, changes: true },
+    { what, signal, timeoutMs: 300_000 },
+  )
   if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
 }
 

@@ -35,11 +35,6 @@ chown -R "$owner" "$folder"
 if [ -n "$wal" ]; then
   cp -a -- "$folder/wal" "$new_wal"
   rm -rf -- "$folder/wal"
-  sync -- "$new_wal"/* "$new_wal"
-  mv -T -- "$new_wal" "$wal/member"
-  sync -- "$wal"
+  move_file "$new_wal" "$wal/member"
 fi
-# Without arguments, sync would also wait for everything that other programs have written.
-sync -- "$folder"/*/* "$folder"/* "$folder"
-mv -T -- "$folder" "$data/member"
-sync -- "$data"
+move_file "$folder" "$data/member"

@@ -62,7 +62,7 @@ export class HostShelves implements Shelves {
   }
 
   async remove(host: string): Promise<void> {
-    await this.run(host, 'remove the shared state', { text: remove, args: [this.#path] })
+    await this.run(host, 'remove the shared state', { text: remove, args: [this.#path], changes: true })
   }
 
   async run(host: string, what: string, script: Script, more?: Partial<RunOptions>): Promise<string> {

@@ -1,12 +1,11 @@
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 
-import { makeDirectory } from '../../../base/make-directory.ts'
+import { hideFromGit, makeDirectory, removePath, writeFiles } from '../../../base/durable-files.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { refuseUnsafe } from '../../../pki/access.ts'
 import { clusterFolder } from '../../../pki/files.ts'
 import { refuseUnwritable } from '../../../pki/writable.ts'
-import { writeFiles } from '../../../session/write-files.ts'
 import { digestsOf, recordName, type Digests, type Files } from '../files.ts'
 import type { Manifest, Opened } from '../format/stored.ts'
 import type { Entry } from '../history.ts'
@@ -60,7 +59,7 @@ export class LocalCopy {
     const content = JSON.stringify({ ...before, ...changes })
     if (content === JSON.stringify(before)) return
     this.#make()
-    await writeFiles([{ path: join(this.folder, 'position.json'), content, mode: 0o600 }])
+    writeFiles([{ path: join(this.folder, 'position.json'), content, mode: 0o600 }])
   }
 
   sealed(base: Entry): Buffer {
@@ -69,23 +68,23 @@ export class LocalCopy {
 
   async setBase({ files, sealed, key: _, ...manifest }: Opened, more: Position = {}): Promise<void> {
     const path = this.#sealedPath(manifest)
-    await writeFiles([{ path, content: sealed, mode: 0o600 }])
+    writeFiles([{ path, content: sealed, mode: 0o600 }])
     await this.update({ base: { ...manifest, digests: digestsOf(files) }, attempts: undefined, ...more })
     for (const name of readdirSync(this.folder))
-      if (name.endsWith('.age') && name !== basename(path)) rmSync(join(this.folder, name))
+      if (name.endsWith('.age') && name !== basename(path)) removePath(join(this.folder, name))
   }
 
   /** Replaces the files. Returns the place of the old `pki/` directory, if `keepsOld` is set and there was one. */
   async install(files: Files, { keepsOld }: { keepsOld: boolean }): Promise<string | undefined> {
     const next = join(this.folder, 'next')
     const aside = join(this.folder, keepsOld ? `replaced-${new Date().toISOString().replaceAll(':', '-')}` : 'old')
-    rmSync(aside, { recursive: true, force: true })
+    removePath(aside)
     await writePki(next, files)
-    await swapPki(this.#pki, next, aside)
+    swapPki(this.#pki, next, aside)
     const content = files.get(recordName)
-    if (content === undefined) rmSync(this.#record, { force: true })
-    else await writeFiles([{ path: this.#record, content, mode: 0o600 }])
-    if (!keepsOld) rmSync(aside, { recursive: true, force: true })
+    if (content === undefined) removePath(this.#record)
+    else writeFiles([{ path: this.#record, content, mode: 0o600 }])
+    if (!keepsOld) removePath(aside)
     return existsSync(aside) ? aside : undefined
   }
 
@@ -103,7 +102,7 @@ export class LocalCopy {
   async forget(): Promise<void> {
     const { base } = this.position()
     await this.update({ base: undefined, attempts: undefined, busy: undefined, agreed: undefined })
-    if (base !== undefined) rmSync(this.#sealedPath(base))
+    if (base !== undefined) removePath(this.#sealedPath(base))
   }
 
   #sealedPath({ id }: Entry): string {
@@ -115,7 +114,6 @@ export class LocalCopy {
     refuseUnsafe(root, this.#pki)
     refuseUnwritable(this.folder, 'the shared state')
     makeDirectory(this.folder, 0o700)
-    const ignore = join(root, '.gitignore')
-    if (!existsSync(ignore)) writeFileSync(ignore, '*\n', { mode: 0o600 })
+    hideFromGit(root)
   }
 }

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 
-import { publish, sync } from '../../../pki/publish.ts'
+import { removePath, renamePath } from '../../../base/durable-files.ts'
+import { publish } from '../../../pki/publish.ts'
 import { indexPath, isIndex, newestRevision, revisionIn, type Files } from '../files.ts'
 
 /** Reads the cluster's directory in `pki/`. A run does so before each change of a host, so files are read again only if they have changed. */
@@ -37,15 +37,14 @@ export async function writePki(folder: string, files: Files): Promise<void> {
     (each) => !used.has(each),
   )
   const placeholders = gaps.map((revision) => [`${revision}/${placeholder}`, ''] as const)
-  await rm(folder, { recursive: true, force: true })
+  removePath(folder)
   await publish(dirname(folder), basename(folder), Object.fromEntries<Buffer | string>([...inside, ...placeholders]))
 }
 
 /** Replaces `folder` with `next`, and moves the old directory to `aside`. */
-export async function swapPki(folder: string, next: string, aside: string): Promise<void> {
-  if (existsSync(folder)) await rename(folder, aside)
-  await rename(next, folder)
-  await sync(dirname(folder))
+export function swapPki(folder: string, next: string, aside: string): void {
+  if (existsSync(folder)) renamePath(folder, aside)
+  renamePath(next, folder)
 }
 
 const placeholder = 'superseded'

@@ -1,12 +1,12 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
+import { writeFiles } from '../../../base/durable-files.ts'
 import { refusedError } from '../../../base/errors.ts'
 import { decodeText } from '../../../base/text-file.ts'
 import { unifiedDiff } from '../../../desired/unified-diff.ts'
 import { confirmedOr } from '../../../session/confirm.ts'
 import type { Session } from '../../../session/session.ts'
-import { writeFiles } from '../../../session/write-files.ts'
 import { timeText } from '../history.ts'
 import { meaningOf, meaningText, type AppliedInventory, type WrittenInventory } from '../inventory.ts'
 import type { LocalCopy, Position } from '../local/copy.ts'
@@ -33,7 +33,7 @@ export async function reportOther(
   const folder = join(local.folder, 'applied')
   rmSync(folder, { recursive: true, force: true })
   const sources = Object.entries(applied.sources)
-  await writeFiles(
+  writeFiles(
     sources.map(([path, text]) => ({ path: join(folder, path), content: Buffer.from(text, 'base64'), mode: 0o600 })),
   )
   return `to keep their changes, get them from your repository, or copy them from ${join(folder, applied.main)} to ${cluster.file}`

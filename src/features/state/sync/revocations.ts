@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { makeDirectory } from '../../../base/make-directory.ts'
+import { makeDirectory } from '../../../base/durable-files.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
 import { clusterFolder } from '../../../pki/files.ts'

@@ -2,8 +2,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, relative, resolve } from 'node:path'
 
+import { makeDirectory, writeFiles } from '../../../base/durable-files.ts'
 import { usageError } from '../../../base/errors.ts'
-import { makeDirectory } from '../../../base/make-directory.ts'
 import { decodeText, encodeLike } from '../../../base/text-file.ts'
 import type { Emit } from '../../../engine/events.ts'
 import { lookUp, pathText } from '../../../inventory/describe.ts'
@@ -13,7 +13,6 @@ import { editInventory, shown, type InventoryEdit } from '../../../inventory/sou
 import { moveEdits } from '../../../inventory/source/move-edits.ts'
 import { tryInventory } from '../../../inventory/trial.ts'
 import type { Raw } from '../../../session/inventory/answers.ts'
-import { writeFiles } from '../../../session/write-files.ts'
 import { meaningText, type WrittenInventory } from '../inventory.ts'
 import { resolved } from './resolved.ts'
 
@@ -45,7 +44,7 @@ export async function writeInventory(
   const existing = [values, file].find((each) => existsSync(each))
   for (const [name, text] of Object.entries(sources)) {
     const [path, content] = [resolve(name), Buffer.from(text, 'base64')]
-    if (!existsSync(path) && path !== file) await writeFiles([{ path, content, mode: privateMode }])
+    if (!existsSync(path) && path !== file) writeFiles([{ path, content, mode: privateMode }])
     else if (existsSync(path) && !readFileSync(path).equals(content))
       emit({ type: 'warning', message: `${name} differs from the file in the state, and was not overwritten` })
   }
@@ -53,11 +52,11 @@ export async function writeInventory(
   const original = Buffer.from(sources[main] ?? '', 'base64')
   const tried = await tryEdits(file, original, edits, edited)
   if ('why' in tried) {
-    await writeFiles([{ path: values, content: `${JSON.stringify(edited, undefined, 2)}\n`, mode: privateMode }])
+    writeFiles([{ path: values, content: `${JSON.stringify(edited, undefined, 2)}\n`, mode: privateMode }])
     const next = [`until you have mended that, use its values: -i ${relative('', values)}`]
     emit({ type: 'warning', message: `${main} cannot be used here as it is: ${tried.why}`, next })
   }
-  await writeFiles([{ path: file, content: 'why' in tried ? original : tried.content, mode: privateMode }])
+  writeFiles([{ path: file, content: 'why' in tried ? original : tried.content, mode: privateMode }])
   const changes = edits.map(({ path, to }) => `${pathText(path)}: ${shown(to)}`).join(', ')
   emit({ type: 'note', message: `wrote ${Object.keys(sources).join(', ')}${changes && `, with ${changes}`}` })
   return { file: 'why' in tried ? values : file, isNew: true }

@@ -2,14 +2,14 @@ import { existsSync, mkdtempSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { makeDirectory } from '../../../src/base/make-directory.ts'
+import { makeDirectory } from '../../../src/base/durable-files.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'make-directory-'))
 
-it('creates missing parents too, and returns the first one', () => {
-  expect(makeDirectory(join(folder, 'a/b/c'), 0o700)).toBe(join(folder, 'a'))
+it('creates missing parents too', () => {
+  makeDirectory(join(folder, 'a/b/c'), 0o700)
   expect(statSync(join(folder, 'a/b')).mode & 0o777).toBe(0o700)
-  expect(makeDirectory(join(folder, 'a/b/c'), 0o700)).toBeUndefined()
+  expect(() => makeDirectory(join(folder, 'a/b/c'), 0o700)).not.toThrow()
 })
 
 // Node's own function would never return here.
