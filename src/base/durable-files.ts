@@ -92,7 +92,7 @@ export function makeDirectory(path: string, mode: number): void {
   syncPath(parent)
 }
 
-/** Saves the content of a file, or the names in a directory. */
+/** Saves the content of a file, or the names in a directory, if it exists. */
 export function syncPath(path: string): void {
   try {
     const descriptor = openSync(path, 'r')
@@ -103,7 +103,7 @@ export function syncPath(path: string): void {
     }
   } catch (error) {
     // Some network file systems cannot sync a directory, and a user may write to a directory without the right to read it.
-    if (!['EINVAL', 'ENOTSUP', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+    if (!['ENOENT', 'EINVAL', 'ENOTSUP', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
   }
 }
 

@@ -18,7 +18,7 @@ import { textFile, type DesiredFile } from './file.ts'
 import { certificateFiles, trustBundles, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
 import type { DesiredMember } from './state.ts'
-import { pushedVersion } from '../observe/pushed-version.ts'
+import { isAsPushed, pushedVersion } from '../observe/pushed-binaries.ts'
 import type { Formation } from './formation.ts'
 import { desiredFeatureFiles } from './feature-files.ts'
 import { gatewayVariables } from './signed-certificates.ts'
@@ -104,17 +104,19 @@ function desiredMember(
 
 /** Placeholders for `plan`, if the host needs binaries that are not downloaded yet. */
 function missingBinaries(cluster: Cluster, host: ReachedHost): DesiredFile[] {
-  if (pushedVersion(cluster, host) === cluster.version) return []
   const at = layoutOf(cluster)
+  const isPushed = pushedVersion(cluster, host) === cluster.version
   const content = { kind: 'file' as const, path: '', size: 0, sha256: unknownChecksum }
-  return [at.etcd, at.etcdctl].map((path) => ({
-    path,
-    mode: 0o755,
-    owner: 'root',
-    group: 'root',
-    shows: 'binary',
-    content,
-  }))
+  return [at.etcd, at.etcdctl]
+    .filter((path) => !isPushed || !isAsPushed(cluster, host, path))
+    .map((path) => ({
+      path,
+      mode: 0o755,
+      owner: 'root',
+      group: 'root',
+      shows: 'binary',
+      content,
+    }))
 }
 
 /** Has the form of a checksum, so that the predicted file equals the desired one. */

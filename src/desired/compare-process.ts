@@ -8,8 +8,16 @@ function runningDifferences(running: ObservedProcess, member: DesiredMember): st
 }
 
 export function runsReplacedBinary({ executable }: ObservedProcess): boolean {
-  return executable.endsWith(' (deleted)')
+  return executable.endsWith(deleted)
 }
+
+/** Predicts a process whose binary is replaced, so that `plan` names its restart. */
+export function withReplacedBinary(running: ObservedProcess): ObservedProcess {
+  return { ...running, executable: running.executable + deleted }
+}
+
+/** Linux adds this to the path of the binary. */
+const deleted = ' (deleted)'
 
 /** Listed among the variables if the binary of the running process was replaced. */
 const replacedBinary = 'binary'

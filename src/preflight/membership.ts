@@ -18,7 +18,7 @@ import { unlistedAdvice } from './unlisted-members.ts'
 import { isVacant } from '../observe/vacant-hosts.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import type { RemovedMember } from '../desired/state.ts'
-import { pushedVersion } from '../observe/pushed-version.ts'
+import { pushedVersion } from '../observe/pushed-binaries.ts'
 
 /** Differences that `up` must not fix by itself: each has its own command, which protects quorum and data. */
 export function membershipProblems(cluster: Cluster, withRemoved: ObservedState, coming: Coming = {}): Problem[] {

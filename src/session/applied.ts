@@ -1,8 +1,8 @@
 import { readdir, readFile, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 
-import { writeFiles } from '../base/durable-files.ts'
+import { syncPath, writeFiles } from '../base/durable-files.ts'
 import { isSameMember } from '../desired/recorded-members.ts'
 import type { Cluster, Machine, Node } from '../inventory/model.ts'
 import { isSamePlace } from '../pki/state.ts'
@@ -31,6 +31,8 @@ export async function recordApplied(store: PkiStore, whole: Cluster): Promise<vo
   const { clusterId } = store.formed
   const file: AppliedFile = { v: 1, clusterId, cluster: described(cluster), binaries: cluster.binaries }
   await removeUnfinished(store)
+  // After a power cut, the next run would otherwise apply an older inventory.
+  for (const path of [whole.file, dirname(whole.file)]) syncPath(path)
   writeFiles([{ path: pathOf(store), content: `${JSON.stringify(file, undefined, 2)}\n`, mode: 0o600 }])
 }
 

@@ -194,6 +194,11 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return this.#pki.toBeMade(await this.#pki.open(), observed)
   }
 
+  /** Whether the release was at hand when the desired state was prepared. `plan` downloads nothing. */
+  hasBinaries(): boolean {
+    return this.#binaries !== undefined
+  }
+
   #usesBinaries(): boolean {
     return this.#options.uses?.binaries ?? this.#options.may !== 'restart'
   }

@@ -1,10 +1,11 @@
+import { withReplacedBinary } from '../desired/compare-process.ts'
 import { scriptFailure } from '../engine/script-failure.ts'
 import type { ErrorFacts } from '../base/errors.ts'
 import { allowInFapolicyd } from '../etcd/service/diagnosis.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { managedHeader } from '../etcd/service/unit.ts'
 import { atLeast } from '../etcd/releases/versions.ts'
-import { pushedVersion } from '../observe/pushed-version.ts'
+import { binarySum, currentRecord, isAsPushed, pushedVersion } from '../observe/pushed-binaries.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '../observe/state.ts'
 import { onceInstalled, textFile, type DesiredFile } from '../desired/file.ts'
@@ -61,13 +62,20 @@ function pushOf(
   desiredFiles: readonly DesiredFile[],
 ): EtcdChange[] {
   const missing = missingOf(cluster, on, desiredFiles)
-  if (missing.length === 0) return []
-  const { binarySums, wasReady } = layoutOf(cluster)
-  const what = `push ${missing.map(nameOf).join(', ')} ${cluster.version}`
+  const isRecorded = desiredFiles.every(({ path }) => currentRecord(cluster, on, path) !== undefined)
+  if (missing.length === 0 && isRecorded) return []
+  const { etcd, binarySums, wasReady } = layoutOf(cluster)
+  // An equal binary is not replaced, as its member would have to restart.
+  const what =
+    missing.length === 0
+      ? 'record the checksums of the binaries'
+      : `push ${missing.map(nameOf).join(', ')} ${cluster.version}`
+  const reasons = missing.map(({ path }) => `${path} ${on.files.has(path) ? 'differs' : 'missing'}`)
+  const replacesEtcd = missing.some(({ path }) => path === etcd)
   return [
     hostChange(host, {
       what,
-      why: missing.map((desired) => `${desired.path} ${on.files.has(desired.path) ? 'differs' : 'missing'}`).join(', '),
+      why: reasons.join(', ') || `${binarySums} is outdated`,
       script: {
         text: installBinaries,
         args: [binarySums, on.files.has(wasReady) ? '' : cluster.service.user, ...sumsArguments(cluster, desiredFiles)],
@@ -78,7 +86,10 @@ function pushOf(
         /^#@ fapolicyd$/m.test(failure.stdout)
           ? deniedByFapolicyd(cluster, host, failure.stderr)
           : scriptFailure(host, what, failure),
-      after: (now) => ({ files: withFiles(now, pushed(cluster, desiredFiles)) }),
+      after: (now) => ({
+        files: withFiles(now, pushed(cluster, desiredFiles)),
+        ...(replacesEtcd && now.process && { process: withReplacedBinary(now.process) }),
+      }),
     }),
   ]
 }
@@ -111,22 +122,11 @@ export function missingOf(cluster: Cluster, on: ReachedHost, desiredFiles: reado
 export function hasVerifiedBinaries(cluster: Cluster, on: ReachedHost): boolean {
   const { etcd, etcdctl, etcdutl } = layoutOf(cluster)
   const paths = [etcd, etcdctl, ...(atLeast(cluster.version, '3.6') ? [etcdutl] : [])]
-  return (
-    pushedVersion(cluster, on) === cluster.version && paths.every((path) => binarySum(cluster, on, path) !== undefined)
-  )
+  return pushedVersion(cluster, on) === cluster.version && paths.every((path) => isAsPushed(cluster, on, path))
 }
 
 export function nameOf({ path }: Pick<DesiredFile, 'path'>): string {
   return path.slice(path.lastIndexOf('/') + 1)
-}
-
-/** Returns the recorded SHA-256 of a binary if its size and modification time have not changed since the check. */
-function binarySum(cluster: Cluster, on: ReachedHost, path: string): string | undefined {
-  const { size, modifiedS } = on.files.get(path) ?? {}
-  const sums = on.files.get(layoutOf(cluster).binarySums)?.text ?? ''
-  const lines = sums.split('\n').map((line) => line.split(' '))
-  const [sha256, ...known] = lines.find((words) => words.length === 4 && words[3] === path) ?? []
-  return known[0] === String(size) && known[1] === String(modifiedS) ? sha256 : undefined
 }
 
 /** Predicts the observed state of the binaries after the push. */

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { newMoments } from '../instruments/moments.ts'
+import { newMoments, type Hit } from '../instruments/moments.ts'
 import type { Run, RunOptions } from '../instruments/run-cli.ts'
 import { eventText } from '../integration/support/run-events.ts'
 
@@ -12,10 +12,10 @@ const mostKills = 150
  */
 export async function runChain(
   run: (options: Partial<RunOptions>) => Promise<Run>,
-  { moments, byReason }: { moments: string[]; byReason: boolean },
+  { moments, ...which }: Hit,
 ): Promise<void> {
   for (;;) {
-    const hit = { moments: [...moments], byReason }
+    const hit = { moments: [...moments], ...which }
     const ended = await run({ killExcept: hit })
     const [moment] = ended.events.map(newMoments(hit)).filter((name) => name !== undefined)
     expect(ended.signal, `the next moment is ${moment}\n${eventText(ended)}`).toBe(

@@ -1,10 +1,13 @@
+import { tmpdir } from 'node:os'
 import { listFiles } from '../integration/kill/leftovers.ts'
 import { clientsAt } from '../integration/support/cluster.ts'
 import { newSite, type Site, type SiteOptions } from '../integration/support/site.ts'
 import { expectDone } from '../integration/support/run-events.ts'
 import type { Clients } from '../instruments/recorder.ts'
 import { setAddresses } from '../lab/addresses.ts'
+import { createDisk } from '../lab/disks.ts'
 import { labHost, labReset, type NodeName } from '../lab/lab.ts'
+import { controllerDisk } from '../lab/power.ts'
 import { newestRelease } from '../lab/releases/prepare.ts'
 import type { Operation } from './operation.ts'
 
@@ -18,10 +21,19 @@ export class FaultCluster {
   #site: Site | undefined
   /** The expected files on each host, listed before the first fault. */
   #expectedFiles: string[] | undefined
+  #isOnDisks = false
 
   get site(): Site {
     if (this.#site === undefined) throw new Error('the cluster does not exist yet')
     return this.#site
+  }
+
+  /** From now on, hosts and controller are on loop devices, so that their power can be cut. */
+  moveToDisks(): void {
+    if (this.#isOnDisks) return
+    this.forget()
+    this.#isOnDisks = true
+    this.#expectedFiles = undefined
   }
 
   /** Forms a cluster, unless the last trial has left one, or the next one forms its own. */
@@ -40,7 +52,7 @@ export class FaultCluster {
   /** Resets hosts and controller, without a cluster. */
   async clear(options: Partial<SiteOptions> = {}): Promise<void> {
     this.forget()
-    await labReset(hosts)
+    await labReset(hosts, { onDisks: this.#isOnDisks })
     this.#expectedFiles = this.#expectedFiles?.map((expected) =>
       expected
         .split('\n')
@@ -50,7 +62,8 @@ export class FaultCluster {
     // Some operations change the addresses in this way. With the same files on all hosts, the lists can be compared.
     await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address])))
     const { version } = await newestRelease()
-    this.#site = await newSite({ nodes: hosts, version, ...options })
+    const parent = this.#isOnDisks ? await createDisk(controllerDisk) : tmpdir()
+    this.#site = await newSite({ nodes: hosts, version, parent, ...options })
   }
 
   /** Deletes the directory of the controller. */

@@ -1,5 +1,6 @@
 import { bootHost } from '../integration/support/boot-host.ts'
-import { cutPort, healPorts, hostOutput, killHost, pauseHost, unpauseHost, type NodeName } from '../lab/lab.ts'
+import { cutPort, healPorts, hostOutput, pauseHost, unpauseHost, type NodeName } from '../lab/lab.ts'
+import { cutPower } from '../lab/power.ts'
 import { fillDisk } from './full-disk.ts'
 
 /** A fault that hits a host while the controller works on it. */
@@ -35,7 +36,7 @@ const faults = {
   },
   'power cut': {
     async strike(host) {
-      await killHost(host)
+      await cutPower([host])
       return () => bootHost(host)
     },
     healAfterMs: 1000,
@@ -60,11 +61,20 @@ const faults = {
   },
 } as const satisfies Record<string, Fault>
 
-/** `none` runs the operation without a fault. `kill` and `Ctrl-C` send SIGKILL and SIGINT to the controller. */
-export type FaultName = 'none' | 'kill' | 'Ctrl-C' | keyof typeof faults
-export const faultNames: readonly FaultName[] = ['kill', 'Ctrl-C', ...(Object.keys(faults) as (keyof typeof faults)[])]
+/**
+ * `none` runs the operation without a fault. `kill` and `Ctrl-C` send SIGKILL and SIGINT to the controller.
+ * A blackout cuts the power of all hosts and of the controller.
+ */
+export type FaultName = 'none' | (typeof others)[number] | keyof typeof faults
+const others = ['kill', 'Ctrl-C', 'blackout', 'blackout when done'] as const
+export const faultNames: readonly FaultName[] = [...others, ...(Object.keys(faults) as (keyof typeof faults)[])]
 
-/** Returns undefined for faults that hit only the controller. */
+/** These faults need hosts and a controller on loop devices. */
+export function cutsPower(name: FaultName): boolean {
+  return name === 'power cut' || name === 'blackout' || name === 'blackout when done'
+}
+
+/** Returns undefined for faults that hit the controller. */
 export function faultOf(name: FaultName): Fault | undefined {
   return name in faults ? faults[name as keyof typeof faults] : undefined
 }

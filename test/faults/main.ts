@@ -1,13 +1,14 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { commitNow, programNow } from '../gate/where-run.ts'
+import { disksMissing } from '../lab/disks.ts'
 import { cache } from '../lab/folders.ts'
 import { printError } from '../lab/print-error.ts'
 import { LabError } from '../lab/process.ts'
 import { prepareReleases } from '../lab/releases/prepare.ts'
 import temporaryFolder from '../temporary-folder.ts'
 import { FaultLab } from './fault-lab.ts'
-import { faultNames, type FaultName } from './faults.ts'
+import { cutsPower, faultNames, type FaultName } from './faults.ts'
 import { nameOf, type Operation } from './operation.ts'
 import { operations } from './operations.ts'
 import { writePage } from './page.ts'
@@ -59,6 +60,8 @@ async function main(): Promise<void> {
       : named.flatMap((each) => faults.map((fault) => ({ operation: nameOf(each), fault, event })))
 
   const [startedMs, commit, program] = [Date.now(), await commitNow(), await programNow()]
+  const noDisks = trials.some(({ fault }) => cutsPower(fault)) ? await disksMissing() : undefined
+  if (noDisks !== undefined) throw new LabError(`the power cannot be cut: ${noDisks}\nchoose other faults with --fault`)
   await prepareReleases(console.log)
   // One after the other, because the first one may build the image.
   for (const lab of labs) await lab.start()

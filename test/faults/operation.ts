@@ -45,7 +45,7 @@ export interface Begun {
   /** The only host that a fault may hit, because the others are lost. */
   survivor?: NodeName
   /** Checks the result of the command and restores a healthy cluster. `runs`: how often the command was started. */
-  end?: (runs: number) => Promise<void>
+  end?: (runs: number, after: { hasBooted: boolean }) => Promise<void>
 }
 
 /** For example `up: a change of settings`. */

@@ -30,6 +30,10 @@ are: while a change runs on a host, just after it, and the steps that save a sna
 A change that several hosts make in parallel counts once. \`check\` and \`backup now\` are killed once, while
 a host works for them. Operations that form, replace or remove a cluster, or repair a damaged one, run without clients.
 
+A power cut loses all that was not synced: hosts and controller have XFS on loop devices, with etcd's data on a disk of its own. A
+blackout cuts all machines at once. It hits each change of \`up\`, \`adopt\`, \`rotate-certs\`, \`upgrade\`, \`snapshot restore\` and \`recover\`.
+It also follows the end of every operation, and must then change no file.
+
 Each other fault hits a few operations once: \`Ctrl-C\` on the controller, the others on a host. \`npm run test:release\` tries each fault
 on each operation, and each kill alone.
 

@@ -3,17 +3,19 @@ import { expectUnharmed } from '../instruments/expect-unharmed.ts'
 import { countEvents, nthEvent } from '../instruments/kill-events.ts'
 import type { Report } from '../instruments/recorder.ts'
 import type { Run, RunOptions } from '../instruments/run-cli.ts'
+import { expectAllSaved } from '../integration/support/blackout.ts'
 import { eventsOf, eventText } from '../integration/support/run-events.ts'
+import { existingDisks, syncDisk } from '../lab/disks.ts'
 import { expectChangesHit, runChain } from './chain.ts'
 import { Elections } from './elections.ts'
 import { expectIntact } from './expect-intact.ts'
 import { expectTidyEnd } from './expect-tidy-end.ts'
-import type { FaultCluster } from './fault-cluster.ts'
-import { faultOf } from './faults.ts'
+import { hosts, type FaultCluster } from './fault-cluster.ts'
+import { cutsPower, faultOf } from './faults.ts'
 import { Load } from './load.ts'
 import { nameOf, type Begun, type Operation } from './operation.ts'
 import { operations } from './operations.ts'
-import { runStruck, runStruckWhenBusy } from './strike.ts'
+import { runStruck, runStruckWhenBusy, runToBlackout } from './strike.ts'
 import { trialName, type Result, type Trial } from './trials.ts'
 
 /**
@@ -28,6 +30,7 @@ export async function runTrial(cluster: FaultCluster, trial: Trial): Promise<Res
   const done: Done = { runs: [], hits: [] }
   let failure: string | undefined
   try {
+    if (cutsPower(trial.fault)) cluster.moveToDisks()
     await cluster.readyFor(operation)
     await runUnderLoad({ cluster, operation, trial, load, ...done })
     if (operation.leavesOther) cluster.forget()
@@ -63,7 +66,10 @@ type Runner = (options: Partial<RunOptions>) => Promise<Run>
 async function runUnderLoad(tried: Tried): Promise<void> {
   const { cluster, operation, trial, load, runs, hits } = tried
   const begun = await load.begin(operation)
-  const isServed = operation.clients === 'served' && faultOf(trial.fault)?.hitsMembers !== true
+  const hasBooted = cutsPower(trial.fault)
+  // What the test has prepared must not be lost.
+  if (hasBooted) await Promise.all(existingDisks().map(syncDisk))
+  const isServed = operation.clients === 'served' && !hasBooted && faultOf(trial.fault)?.hitsMembers !== true
   const elections = isServed ? new Elections() : undefined
   const run: Runner = async (options) => {
     const command = [operation.command, ...argsNow(begun, tried)]
@@ -72,16 +78,23 @@ async function runUnderLoad(tried: Tried): Promise<void> {
     runs.push(ended)
     return ended
   }
-  const isChain = trial.fault === 'kill' && trial.event === undefined && operation.busyHost === undefined
-  if (isChain) await runChain(run, { moments: hits, byReason: operation.byReason === true })
+  const isBlackout = trial.fault === 'blackout'
+  const isChain =
+    (trial.fault === 'kill' || isBlackout) && trial.event === undefined && operation.busyHost === undefined
+  const link: Runner = isBlackout ? (options) => runToBlackout(run, options) : run
+  if (isChain) await runChain(link, { moments: hits, byReason: operation.byReason === true, duringOnly: isBlackout })
   else await runWithOneFault(run, begun, tried)
   expectFinished(tried)
   if (isChain) expectChangesHit(hits)
+  if (trial.fault === 'blackout when done') {
+    hits.push('after the end')
+    await expectAllSaved(cluster.site, hosts)
+  }
   const needless = await elections?.needless()
-  await begun.end?.(runs.length)
+  await begun.end?.(runs.length, { hasBooted })
   const report = await load.stop()
   if (report !== undefined) await expectServed(report, elections, needless)
-  await expectIntact(cluster, trialName(trial), { hasBooted: trial.fault === 'power cut' })
+  await expectIntact(cluster, trialName(trial), { hasBooted })
 }
 
 /** While the operation has its record, every second run uses the other arguments that finish it. */
@@ -92,7 +105,7 @@ function argsNow({ args, finish = args }: Begun, { runs, trial }: Tried): string
 
 async function runWithOneFault(run: Runner, { survivor }: Begun, { operation, trial, hits }: Tried): Promise<void> {
   const { fault, event = 1 } = trial
-  if (fault === 'none') return void (await run({}))
+  if (fault === 'none' || fault === 'blackout when done') return void (await run({}))
   if (operation.busyHost === undefined) {
     const struck = await runStruck(run, fault, event, survivor)
     const at = nthEvent(event)(struck.stdout)

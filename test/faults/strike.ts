@@ -2,6 +2,9 @@ import type { ChildProcess } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { RunEvent } from '../../src/engine/events.ts'
 import type { Run, RunOptions } from '../instruments/run-cli.ts'
+import { seededRandom, testSeed } from '../instruments/seeded.ts'
+import { isStopped } from '../instruments/while-stopped.ts'
+import { blackout } from '../integration/support/blackout.ts'
 import type { NodeName } from '../lab/lab.ts'
 import { faultOf, type FaultName } from './faults.ts'
 import { hosts } from './fault-cluster.ts'
@@ -15,6 +18,7 @@ export async function runStruck(
 ): Promise<Run> {
   if (fault === 'kill') return run({ killAt })
   if (fault === 'Ctrl-C') return run({ killAt, signal: 'SIGINT' })
+  if (fault === 'blackout') return runToBlackout(run, { killAt })
   const struck = faultOf(fault)
   if (struck === undefined) return run({})
   const ended = new AbortController()
@@ -34,6 +38,25 @@ export async function runStruck(
   }
 }
 
+/** Freezes the controller where `options` would kill it. The hosts continue for a moment, so that the cut hits them inside their scripts. */
+export async function runToBlackout(
+  run: (options: Partial<RunOptions>) => Promise<Run>,
+  options: Partial<RunOptions>,
+): Promise<Run> {
+  const { promise: started, resolve: onStart } = Promise.withResolvers<ChildProcess>()
+  const running = run({ ...options, signal: 'SIGSTOP', onStart })
+  running.catch(() => {})
+  const controller = await started
+  const hasEnded = (): boolean => controller.exitCode !== null || controller.signalCode !== null
+  while (!hasEnded() && !isStopped(controller.pid)) await sleep(5)
+  if (hasEnded()) return running
+  await sleep(random() ** 2 * 1000)
+  await blackout(hosts, () => (controller.kill('SIGKILL'), running))
+  return running
+}
+
+const random = seededRandom(testSeed())
+
 /** Does the same for a command without events, as soon as it is busy on a host. */
 export async function runStruckWhenBusy(
   run: (options: Partial<RunOptions>) => Promise<Run>,
@@ -50,6 +73,7 @@ export async function runStruckWhenBusy(
       await sleep(500)
     }
     if (fault === 'kill' || fault === 'Ctrl-C') controller?.kill(fault === 'kill' ? 'SIGKILL' : 'SIGINT')
+    if (fault === 'blackout') await blackout(hosts, () => (controller?.kill('SIGKILL'), running))
     const struck = faultOf(fault)
     if (struck === undefined) return
     const heal = await struck.strike(host)

@@ -1,5 +1,5 @@
 import { seededRandom } from '../instruments/seeded.ts'
-import { faultNames, type FaultName } from './faults.ts'
+import { cutsPower, faultNames, type FaultName } from './faults.ts'
 import { nameOf, type Operation } from './operation.ts'
 
 /** One operation with one kind of fault. */
@@ -40,11 +40,31 @@ export const otherFaults: readonly Trial[] = [
   { fault: 'no sudo', operation: 'member add', event: 3 },
 ]
 
-/** The trials of `npm run test:faults` for these operations, the long ones first. */
+/** The power of all machines is cut during each change of these operations. */
+const withBlackouts = [
+  'up: from nothing',
+  'up: a change of settings',
+  'up: timers for backups',
+  'adopt: convert',
+  'adopt: revert',
+  'rotate-certs',
+  'upgrade: the next series',
+  'snapshot restore',
+  'snapshot restore: over a running cluster',
+  'recover',
+]
+
+/** The trials of `npm run test:faults` for these operations. The long ones are first, and those that need loop devices last. */
 export function usualTrials(operations: readonly Operation[]): Trial[] {
   const names = operations.toSorted((a, b) => Number(b.long ?? false) - Number(a.long ?? false)).map(nameOf)
   const chains = names.map((operation): Trial => ({ operation, fault: 'kill' }))
-  return [...chains, ...otherFaults.filter(({ operation }) => names.includes(operation))]
+  const blackouts = [
+    ...withBlackouts.map((operation): Trial => ({ operation, fault: 'blackout' })),
+    ...names.map((operation): Trial => ({ operation, fault: 'blackout when done' })),
+  ]
+  return [...chains, ...blackouts, ...otherFaults]
+    .filter(({ operation }) => names.includes(operation))
+    .toSorted((a, b) => Number(cutsPower(a.fault)) - Number(cutsPower(b.fault)))
 }
 
 /** For an operation with this number of events: a single kill at each, and every other fault at one, which the seed chooses. */

@@ -5,13 +5,15 @@ export interface Hit {
   moments: string[]
   /** Changes with the same name differ if their reasons do. */
   byReason: boolean
+  /** Only the moments during a change count. */
+  duringOnly?: boolean
 }
 
 /**
  * Returns a function that takes the events of one run in their order, and names each moment that was not hit yet. A moment has the same
  * name in every run, although a run that resumes has fewer events before it.
  */
-export function newMoments({ moments, byReason }: Hit): (event: RunEvent) => string | undefined {
+export function newMoments({ moments, byReason, duringOnly }: Hit): (event: RunEvent) => string | undefined {
   let stage = ''
   let wave: readonly { what: string }[] = []
   const changes = new Map<string, string>()
@@ -25,6 +27,7 @@ export function newMoments({ moments, byReason }: Hit): (event: RunEvent) => str
       changes.set(event.id, change.join(' · '))
       return `during ${changes.get(event.id)}`
     }
+    if (duringOnly === true) return undefined
     if (event.type === 'change-end') return event.outcome === 'done' ? `after ${changes.get(event.id)}` : undefined
     // Nothing happens between the removal of the record and the report.
     if (event.type === 'operation-step') return event.step === 'report' ? undefined : `step ${event.step}`

@@ -20,7 +20,7 @@ export interface RunOptions {
   /** Stops the run at its first moment that is none of these. */
   killExcept?: Hit
   /** The default is SIGKILL. */
-  signal?: 'SIGKILL' | 'SIGINT' | 'SIGTERM'
+  signal?: 'SIGKILL' | 'SIGINT' | 'SIGTERM' | 'SIGSTOP'
   /** Runs this function at the event while the program is stopped, and then lets the program continue. */
   whileStopped?: Act
   onStart?: (child: ChildProcess) => void

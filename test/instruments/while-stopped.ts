@@ -29,6 +29,6 @@ function eventAt(child: ChildProcessWithoutNullStreams, at: number): Promise<Run
   })
 }
 
-function isStopped(pid: number | undefined): boolean {
+export function isStopped(pid: number | undefined): boolean {
   return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.startsWith('T') === true
 }

@@ -1,3 +1,4 @@
+import { reachedHosts } from '../../observe/state.ts'
 import { exitCode, type ExitCode } from '../../base/errors.ts'
 import type { Wave } from '../../engine/plan.ts'
 import { refuse } from '../../engine/refuse.ts'
@@ -19,6 +20,11 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     const after = waves.flat().reduce((state, change) => change.predict(state), observed)
     refuse(session, memberRemarks(session.cluster, observed, after))
     refuse(session, await adviceOfFeatures(session))
+    if (!provider.hasBinaries() && reachedHosts(observed).some(([, on]) => on.process !== undefined))
+      session.emit({
+        type: 'note',
+        message: `etcd ${session.cluster.version} is not in the cache of this controller, so the binaries were not compared with their source; if they differ, up replaces them and restarts the members`,
+      })
     const inPki = await provider.toBeMade(observed)
     const all: Wave<unknown>[] = [...waves]
     for (const part of await insideEtcd(session)) all.push(...(await part.plan(session, options, observed)))

@@ -3,7 +3,7 @@ import { needsDowngrade, needsFreshSnapshots } from '../../etcd/releases/upgrade
 import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
-import { pushedVersion } from '../../observe/pushed-version.ts'
+import { pushedVersion } from '../../observe/pushed-binaries.ts'
 
 export interface UpgradePath {
   /** The oldest release that a member runs; for a downgrade, the higher one. */

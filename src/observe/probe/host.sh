@@ -6,7 +6,7 @@ section() { printf '#@ %s\n' "$1"; }
 # shellcheck disable=SC2012 # No name with a line break is looked for
 entries() { [ -e "$1" ] || [ -L "$1" ] || return 0; ls -Aq "$1" 2>/dev/null | sed 's/^/./; 20000q'; }
 service=$1 user=$2 group=$3 admin=$4 data=$5 wal=$6 config=$7
-text=$8 hashed=$9 known=${10} settled=${11} encoded=${12} ports=${13} metrics=${14} bin=${15}
+text=$8 hashed=$9 known=${10} settled=${11} encoded=${12} ports=${13} metrics=${14} bin=${15} record=${16}
 nl='
 ' running='' listening=''
 section login; id -u
@@ -112,7 +112,18 @@ done
 . ./added-settings.sh
 section stat
 # shellcheck disable=SC2086 # One path a word
-stat -c '%n|%F|%a|%U|%G|%s|%Y' $hashed $known 2>/dev/null || :
+stats=$(stat -c '%n|%F|%a|%U|%G|%s|%Y' $hashed $known 2>/dev/null) || :
+printf '%s\n' "$stats"
+# Hashing a binary takes long, so that is done only if its size and time are not the recorded ones.
+if [ -f "$record" ]; then
+  unchanged=' '
+  while read -r _ size time path; do
+    case $stats$nl in *"$nl$path|regular file|755|root|root|$size|$time$nl"*) unchanged="$unchanged$path " ;; esac
+  done <"$record"
+  for path in "$bin/etcd" "$bin/etcdctl" "$bin/etcdutl"; do
+    case $unchanged in *" $path "*) ;; *) hashed="$hashed $path" ;; esac
+  done
+fi
 section sums
 # shellcheck disable=SC2086
 sha256sum $hashed 2>/dev/null || :

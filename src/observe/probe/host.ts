@@ -101,6 +101,8 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
         [...new Set(listenersOf(node).map(({ port }) => port))].join(' '),
         node.settings['listen-metrics-urls'] ?? '',
         bin,
+        // Installed binaries are never compared.
+        'kind' in cluster.binaries && cluster.binaries.kind === 'installed' ? '' : at.binarySums,
       ],
     },
   }

@@ -38,8 +38,9 @@ export const runningOperations: readonly Operation[] = [
     async begin({ site }) {
       return {
         args: ['--yes'],
-        async end() {
-          for (const host of hosts) expect((await onHost(host, 'pgrep -x etcd')).stdout, host).toBe('')
+        async end(_, { hasBooted }) {
+          // A stopped member starts with its host.
+          for (const host of hasBooted ? [] : hosts) expect((await onHost(host, 'pgrep -x etcd')).stdout, host).toBe('')
           await expectDone(site.run('start'))
         },
       }

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type PlanJson } from '../../../src/features/cluster/plan-text.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
@@ -131,6 +132,19 @@ test('up replaces a private key that was changed, without a restart and without 
   ])
   expect(run.stdout + run.stderr).not.toMatch(/PRIVATE KEY/)
   expect(await start()).toBe(before)
+})
+
+test.each([
+  { damage: 'empty checksums', command: ': >.etcd-deploy.sums', restarts: [] },
+  { damage: 'binaries with another time', command: 'touch -d yesterday etcd etcdctl', restarts: [] },
+  { damage: 'a changed etcdctl', command: 'echo >>etcdctl', restarts: [] },
+  { damage: 'a missing etcd', command: 'rm etcd', restarts: ['node2'] },
+])('after $damage, plan names the restarts that up makes', async ({ command, restarts }) => {
+  await hostOutput('node2', `cd /opt/etcd/bin && ${command}`)
+  const { waves } = JSON.parse((await site.run('plan')).stdout) as PlanJson
+  expect(waves.flat().flatMap(({ takesDown }) => takesDown ?? [])).toEqual(restarts)
+  expect(summaryOf(await site.run('up'))).toMatchObject({ changed: ['node2'], restarted: restarts })
+  expect(summaryOf(await site.run('up')).changed).toEqual([])
 })
 
 test.each([

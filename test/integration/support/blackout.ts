@@ -6,11 +6,17 @@ import { difference } from '../kill/leftovers.ts'
 import { bootHost } from './boot-host.ts'
 import type { Site } from './site.ts'
 
-/** Cuts the power of these hosts and of the controller, and boots the hosts. */
-export async function blackout(hosts: readonly NodeName[]): Promise<void> {
-  await cutPower([...hosts, controllerDisk])
+/** Cuts the power of these hosts and of the controller, and boots the hosts. `endRun` kills a frozen run of the controller. */
+export async function blackout(hosts: readonly NodeName[], endRun?: () => Promise<unknown>): Promise<void> {
+  await cutPower(hosts)
+  await endRun?.()
+  await cutPower([controllerDisk])
   await Promise.all(hosts.map(bootHost))
+  await Promise.all(hosts.map((host) => hostOutput(host, untilStarted)))
 }
+
+/** A member without a quorum never becomes ready. */
+const untilStarted = 'for _ in $(seq 50); do systemctl list-jobs | grep -q service || break; sleep 0.2; done'
 
 /** Expects that a blackout changes no file on the hosts and in the directory of the controller. */
 export async function expectAllSaved(site: Site, hosts: readonly NodeName[]): Promise<void> {

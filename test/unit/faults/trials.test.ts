@@ -11,7 +11,9 @@ test('the usual run has a chain of kills for each operation, the long ones first
   const long = operations.filter((each) => each.long).map(nameOf)
   expect(chains.map(({ operation }) => operation).toSorted()).toEqual(operations.map(nameOf).toSorted())
   expect(chains.slice(0, long.length).map(({ operation }) => operation)).toEqual(long)
-  expect(trials.slice(chains.length)).toEqual(otherFaults)
+  expect(trials).toEqual(expect.arrayContaining([...otherFaults]))
+  expect(trials.filter(({ fault }) => fault === 'blackout')).toHaveLength(10)
+  expect(trials.filter(({ fault }) => fault === 'blackout when done')).toHaveLength(operations.length)
   for (const name of faultNames) expect(trials.filter(({ fault }) => fault === name).length, name).toBeGreaterThan(1)
 })
 

@@ -1,12 +1,13 @@
-import { promises } from 'node:fs'
+import fs, { promises } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 
 /** Issues several certificates, and is killed just before its n-th write of any kind. */
 const [dir = '', killAt = '0'] = process.argv.slice(2)
 let writes = 0
-for (const name of ['mkdir', 'open', 'rename'] as const) {
+for (const name of ['mkdir', 'writeFile'] as const) {
   promises[name] = fatal(promises[name] as never) as never
 }
+for (const name of ['fsyncSync', 'renameSync'] as const) fs[name] = fatal(fs[name] as never) as never
 syncBuiltinESMExports()
 
 const { openPki } = await import('../../../src/pki/open.ts')

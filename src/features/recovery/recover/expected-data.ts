@@ -1,5 +1,5 @@
 import { compareVersions } from '../../../etcd/releases/versions.ts'
-import { pushedVersion } from '../../../observe/pushed-version.ts'
+import { pushedVersion } from '../../../observe/pushed-binaries.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
 import { largestDatabase } from '../restore/database-sizes.ts'
 import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
