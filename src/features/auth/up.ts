@@ -118,7 +118,7 @@ async function askForConsent(
   return { allowed: differences.filter((each) => !declined.includes(each)), refusals }
 }
 
-const notChecked = 'users and roles are not checked: no member is healthy'
+const notChecked = 'users and roles are not checked: no healthy member was reached'
 
 function withConsent(difference: Difference): Difference {
   return difference.kind === 'deletion' ? { ...difference, why: `${difference.why}; up asks first` } : difference

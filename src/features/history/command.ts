@@ -28,7 +28,7 @@ export function history(options: CommonOptions & { last: number }): Promise<Exit
       session.emit({ type: 'warning', host, message: `its history is left out: ${message}` })
     const entries = mergeHistories(outputs).slice(-options.last)
     const output: HistoryJson = { v: 1, type: 'history', entries, unread: [...failures.keys()].toSorted() }
-    session.answer(`${options.json === true ? JSON.stringify(output) : await historyText(entries)}\n`)
+    session.answer(`${options.json === true ? JSON.stringify(output) : await historyText(output)}\n`)
     return exitCode.done
   })
 }
@@ -52,7 +52,9 @@ async function readHistories(session: Session): Promise<{ outputs: string[]; fai
   return { outputs: (await Promise.all(read)).flat(), failures }
 }
 
-async function historyText(entries: readonly HistoryEntry[]): Promise<string> {
+async function historyText({ entries, unread }: HistoryJson): Promise<string> {
+  if (entries.length === 0 && unread.length > 0)
+    return `The history on ${unread.join(', ')} is unknown. The other hosts have recorded no change.`
   if (entries.length === 0) return 'The hosts have recorded no change yet.'
   const colors = await colorsOf('stdout')
   const styles = { paused: colors.yellow, running: colors.yellow, failed: colors.red, interrupted: colors.red }

@@ -22,7 +22,7 @@ export interface ClusterStatus {
   time: string
   /** Hexadecimal, as in etcdctl. */
   clusterId: string | null
-  /** True if at least one host has files of this cluster. */
+  /** True if a host has files of this cluster, or if `pki/` records a member whose host could not be read. */
   deployed: boolean
   quorum: QuorumStatus
   /** The highest raft term and revision of all members. */
@@ -47,6 +47,8 @@ export interface ClusterStatus {
   clientCertificates?: ClientCertificateStatus[]
   /** Null if the inventory sets no `backup`, or if no host could be read. */
   backups: BackupsStatus | null
+  /** The hosts whose backups could not be listed, so that `backups` leaves them out. Absent if there are none. */
+  backupsUnread?: string[]
   /** Absent if the inventory sets no `backup.journal`, or if no host could be read. */
   journal?: JournalStatus
   /** Users and roles. Absent if the inventory has no `auth`. */
@@ -76,6 +78,7 @@ export type SectionsJson = Pick<
   | 'deliveries'
   | 'clientCertificates'
   | 'backups'
+  | 'backupsUnread'
   | 'journal'
   | 'auth'
   | 'maintenance'
@@ -144,7 +147,7 @@ export interface OperationStatus {
 }
 
 export interface DriftStatus {
-  /** Why drift is unknown. Null if it is known. */
+  /** Why drift is unknown. Null if it is known for all members with `hostReached`. */
   notSeen: string | null
   /** The changes that `up` would make. */
   changes: { host: string; what: string; why: string; restarts: boolean }[]

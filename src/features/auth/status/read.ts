@@ -17,7 +17,7 @@ export async function readForStatus(
   observed: ObservedState,
 ): Promise<AuthReading> {
   const node = memberForAuth(context.cluster, observed)
-  if (node === undefined) return { why: 'no member is healthy' }
+  if (node === undefined) return { why: 'no healthy member was reached' }
   const { file } = context.cluster
   const recent = readings.get(file)
   if (recent !== undefined && performance.now() < recent.untilMs) return recent.reading

@@ -40,7 +40,7 @@ export function needMemberForAuth(cluster: Cluster, observed: ObservedState): No
   if (on === undefined || lacksLogin(on)) refuseWithoutLogin(cluster, observed)
   if (node !== undefined) return node
   throw new DeployError({
-    message: 'no member is healthy, so the users and roles cannot be read',
+    message: 'no healthy member was reached, so the users and roles cannot be read',
     next: 'to see what is wrong: etcd-deploy status',
   })
 }

@@ -159,6 +159,7 @@ function warningLines({ warnings }: ClusterStatus, colors: Colors): string[] {
 /** Lists the values that could not be read, with one line for each reason. */
 function notSeenLines({ members, drift }: ClusterStatus, colors: Colors): string[] {
   const running = members.filter(({ health }) => health === 'healthy' || health === 'alarm' || health === 'unhealthy')
+  const unread = running.filter(({ inInventory, hostReached }) => inInventory && !hostReached)
   const reasons = [
     ...running.flatMap(({ name, links, linksNotSeen }) =>
       links === null && linksNotSeen !== null ? [{ what: 'peer links', why: linksNotSeen, name }] : [],
@@ -176,7 +177,9 @@ function notSeenLines({ members, drift }: ClusterStatus, colors: Colors): string
             ],
       ),
     ),
-    ...(drift.notSeen === null ? [] : [{ what: 'drift', why: drift.notSeen, name: undefined }]),
+    ...(drift.notSeen === null
+      ? unread.map(({ name }) => ({ what: 'drift', why: 'the host could not be read', name }))
+      : [{ what: 'drift', why: drift.notSeen, name: undefined }]),
   ]
   const alike = Map.groupBy(reasons, ({ what, why }) => `${what} not seen: ${why}`)
   return [...alike].map(([text, same]) => {
