@@ -141,7 +141,7 @@ test.each([
   { damage: 'a missing etcd', command: 'rm etcd', restarts: ['node2'] },
 ])('after $damage, plan names the restarts that up makes', async ({ command, restarts }) => {
   await hostOutput('node2', `cd /opt/etcd/bin && ${command}`)
-  const { waves } = JSON.parse((await site.run('plan')).stdout) as PlanJson
+  const { waves } = JSON.parse(/^.*"type":"plan".*$/m.exec((await site.run('plan')).stdout)?.[0] ?? '') as PlanJson
   expect(waves.flat().flatMap(({ takesDown }) => takesDown ?? [])).toEqual(restarts)
   expect(summaryOf(await site.run('up'))).toMatchObject({ changed: ['node2'], restarted: restarts })
   expect(summaryOf(await site.run('up')).changed).toEqual([])
