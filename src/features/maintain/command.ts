@@ -12,6 +12,7 @@ import { defragmentUnused } from '../space/api.ts'
 import { currentStatus, type ClusterStatus } from '../status/api.ts'
 import { dueLines, dueWork, withoutNews, type Due } from './due.ts'
 import { findingsOf, type Facts, type MaintainFinding } from './findings.ts'
+import { intervalText, longestRunS } from './interval.ts'
 import { newestRecord, nextRecord, writeRecord, type LastRun } from './last-run.ts'
 import { proveAccess, proveSigner } from './prove.ts'
 
@@ -34,8 +35,19 @@ export interface MaintainJson {
 }
 
 export async function maintain(options: MaintainOptions): Promise<ExitCode> {
+  if (options.every !== undefined) limitTime(longestRunS(options.every))
   const first = await withApplied(options)
   return first.isOutdated ? (await withApplied(options)).code : first.code
+}
+
+/** Cron and the timers of 1.0 have no time limit. The first signal stops the run cleanly, and the second one immediately. */
+function limitTime(seconds: number): void {
+  const stop = (): boolean => process.kill(process.pid, 'SIGTERM')
+  setTimeout(() => {
+    process.stderr.write(`maintain has not ended within ${intervalText(seconds)}, so it gives way to the next run\n`)
+    setTimeout(stop, 60_000).unref()
+    stop()
+  }, seconds * 1000).unref()
 }
 
 /** `isOutdated`: the hosts had a newer shared state with another inventory, so the session may have the wrong hosts. */

@@ -35,6 +35,11 @@ export function isTooSlow(everyS: number, lifetimeS: number | null): boolean {
   return lifetimeS !== null && everyS > lifetimeS / 6
 }
 
+/** A run that hangs may hold the lock. A renewal is due eight intervals before the expiry, and a defragmentation needs minutes. */
+export function longestRunS(everyS: number): number {
+  return Math.min(4 * units.h, Math.max(10 * units.m, 2 * everyS))
+}
+
 /** One run may be missed or late. The minute is for the run itself. */
 export function overdueAfterS(everyS: number): number {
   return 2 * everyS + 60

@@ -7,6 +7,7 @@ import { withLocalSession, type LocalSession } from '../../../session/local-sess
 import type { MaintainOptions } from '../command.ts'
 import { dayS, intervals, intervalText } from '../interval.ts'
 import { cronLine, jobOf, markOf, serviceText, timerText, type Job } from './job.ts'
+import { runProgram } from './programs.ts'
 import { obstacleOf, systemctl, unitsOf, type Units } from './systemd.ts'
 import { runTrial } from './trial.ts'
 
@@ -37,11 +38,7 @@ export function install(options: MaintainOptions): Promise<ExitCode> {
     const everyS = options.every ?? status.maintenance?.advisedSeconds ?? dayS
     const output: ScheduleJson = { v: 1, type: 'schedule', everySeconds: everyS, timer: null, cron: null }
     const files = [
-      {
-        path: units.service,
-        content: serviceText(job, ['--every', intervalText(everyS)], units.secretsFile),
-        mode: 0o644,
-      },
+      { path: units.service, content: serviceText(job, everyS, units.secretsFile), mode: 0o644 },
       { path: units.timer, content: timerText(job, everyS), mode: 0o644 },
     ]
     let text = ''
@@ -66,6 +63,8 @@ export function install(options: MaintainOptions): Promise<ExitCode> {
 async function start(units: Units): Promise<void> {
   const timer = `${units.name}.timer`
   await systemctl(units, 'daemon-reload')
+  // Failed runs may have used up the start limit. This fails for a service that systemd has not loaded yet.
+  await runProgram(['systemctl', ...units.scope, 'reset-failed', `${units.name}.service`])
   await systemctl(units, 'enable', timer)
   await systemctl(units, 'restart', timer)
   await systemctl(units, 'is-active', timer)

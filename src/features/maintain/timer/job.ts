@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto'
 import { homedir } from 'node:os'
 import { dirname } from 'node:path'
 
-import { refusedError } from '../../../base/errors.ts'
+import { exitCode, refusedError } from '../../../base/errors.ts'
 import { quoteIfNeeded } from '../../../base/quote.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { dayS, intervalText } from '../interval.ts'
+import { dayS, intervalText, longestRunS } from '../interval.ts'
 
 /** How a schedule starts `maintain`. */
 export interface Job {
@@ -37,7 +37,28 @@ export function markOf({ inventory }: Job): string {
   return `# Written by etcd-deploy maintain --install for ${JSON.stringify(inventory)}\n`
 }
 
-export function serviceText(job: Job, options: readonly string[], secretsFile: string): string {
+/**
+ * The type is `simple`, because systemd before 244 refuses to restart a `oneshot` service. The time limit ends a run that cannot stop itself.
+ */
+export function serviceText(job: Job, everyS: number, secretsFile: string): string {
+  const own = ['Type=simple', `RuntimeMaxSec=${longestRunS(everyS) + 120}s`, ...(everyS >= 3600 ? retries : [])]
+  return unitText(job, ['--every', intervalText(everyS)], secretsFile, own)
+}
+
+/**
+ * After a boot or a suspend, the missed run may start before the network works: a user's systemd has no `network-online.target`. The start
+ * limit ends the retries of a lasting failure. It holds for the timer too, so it must pass before the next regular run.
+ */
+const retries = [
+  'Restart=on-failure',
+  'RestartSec=3min',
+  `RestartPreventExitStatus=${exitCode.differs}`,
+  'StartLimitInterval=50min',
+  'StartLimitBurst=6',
+]
+
+/** `own`: the first settings of the service. */
+export function unitText(job: Job, options: readonly string[], secretsFile: string, own: readonly string[]): string {
   const words = [...job.words, ...options]
   return `${markOf(job)}[Unit]
 Description=Maintain the etcd cluster ${job.cluster}
@@ -45,7 +66,7 @@ Wants=network-online.target
 After=network-online.target
 
 [Service]
-Type=oneshot
+${own.join('\n')}
 ExecStart=${words.map((word, index) => unitWord(index === 0 ? word : word.replaceAll('$', '$$$$'))).join(' ')}
 WorkingDirectory=${withoutSpecifiers(job.directory)}
 Environment=${Object.entries(job.environment)
@@ -62,7 +83,7 @@ export function timerText(job: Job, everyS: number): string {
 Description=Maintain the etcd cluster ${job.cluster} every ${intervalText(everyS)}
 
 [Timer]
-OnCalendar=${calendarOf(job, everyS)}
+OnCalendar=${calendarOf(job, everyS)} UTC
 AccuracySec=1s
 Persistent=true
 
@@ -75,7 +96,7 @@ WantedBy=timers.target
 export function cronLine(job: Job, wantedS: number): string {
   const everyS = Math.max(60, wantedS)
   const minute = minuteOf(job)
-  const hours = everyS === dayS ? nightHour : `*/${everyS / 3600}`
+  const hours = everyS === dayS ? `0${nightHour}` : `*/${everyS / 3600}`
   const times = everyS < 3600 ? `*/${everyS / 60} *` : `${minute} ${hours}`
   const variables = Object.entries(job.environment).map(([key, value]) => `${key}=${quoteIfNeeded(value)}`)
   const words = [...job.words, '--every', intervalText(everyS)].map(quoteIfNeeded)
@@ -95,12 +116,16 @@ export function cronLine(job: Job, wantedS: number): string {
 /** Vixie cron and most of its descendants read a command into a buffer of 1,000 bytes (`MAX_COMMAND`). */
 const longestCronCommand = 990
 
-const nightHour = '03'
+const nightHour = 3
 
+/** In UTC: in local time, systemd skips the hour that autumn repeats, and the whole day on which spring omits the hour of a nightly run. */
 function calendarOf(job: Job, everyS: number): string {
   if (everyS < 60) return `*:*:0/${everyS}`
   if (everyS < 3600) return `*:0/${everyS / 60}:00`
-  return `${everyS === dayS ? nightHour : `0/${everyS / 3600}`}:${minuteOf(job)}:00`
+  const night = new Date()
+  night.setHours(nightHour, minuteOf(job))
+  const time = everyS === dayS ? night.toISOString().slice(11, 16) : `0/${everyS / 3600}:${minuteOf(job)}`
+  return `${time}:00`
 }
 
 /** Clusters that share hosts or clients should not all restart members at the same moment. */

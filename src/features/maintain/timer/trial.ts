@@ -6,7 +6,7 @@ import { DeployError, DeployErrors, exitCode, type ErrorJson } from '../../../ba
 import { ownUser } from '../../../base/own-user.ts'
 import type { RunEvent } from '../../../engine/events.ts'
 import type { MaintainJson } from '../command.ts'
-import { serviceText, type Job } from './job.ts'
+import { unitText, type Job } from './job.ts'
 import { runProgram, type Ended } from './programs.ts'
 import { systemctl, type Units } from './systemd.ts'
 
@@ -29,8 +29,9 @@ async function inSystemd(job: Job, units: Units): Promise<Output> {
   const path = join(units.temporaryFolder, name)
   const folder = await mkdtemp(join(units.runtime, 'etcd-deploy-trial-'))
   const [out, err] = [join(folder, 'stdout'), join(folder, 'stderr')]
-  const text = serviceText(job, trialOptions, units.secretsFile)
-  const content = `${text}StandardOutput=file:${out}\nStandardError=file:${err}\n`
+  // A trial that hangs must end before `runProgram` gives up on systemctl, or it would stay.
+  const own = ['Type=oneshot', 'TimeoutStartSec=8min', `StandardOutput=file:${out}`, `StandardError=file:${err}`]
+  const content = unitText(job, trialOptions, units.secretsFile, own)
   try {
     writeFiles([{ path, content, mode: 0o644 }])
     await systemctl(units, 'daemon-reload')

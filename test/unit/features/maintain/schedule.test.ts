@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process'
-import { describe, expect, test } from 'vitest'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 
 import type { DeployErrors } from '../../../../src/base/errors.ts'
 import {
@@ -56,7 +56,7 @@ describe('the texts of a schedule', () => {
   }
 
   test('systemd expands nothing in a path', () => {
-    expect(serviceText(job, ['--every', '1d'], '/etc/x.env')).toContain(
+    expect(serviceText(job, 86_400, '/etc/x.env')).toContain(
       String.raw`ExecStart="printf" "[%%s]" "/srv/it's \"100%%\" $$HOME\\/prod.ts" "--every" "1d"`,
     )
   })
@@ -75,13 +75,44 @@ describe('the texts of a schedule', () => {
   })
 
   test.each([
-    [10, /^\*:\*:0\/10$/, /^\*\/1 \* .*--every 1m$/],
-    [900, /^\*:0\/15:00$/, /^\*\/15 \* /],
-    [21_600, /^0\/6:\d+:00$/, /^\d+ \*\/6 /],
-    [86_400, /^03:\d+:00$/, /^\d+ 03 /],
+    [10, /^\*:\*:0\/10 UTC$/, /^\*\/1 \* .*--every 1m$/],
+    [900, /^\*:0\/15:00 UTC$/, /^\*\/15 \* /],
+    [21_600, /^0\/6:\d+:00 UTC$/, /^\d+ \*\/6 /],
+    [86_400, /^\d\d:\d\d:00 UTC$/, /^\d+ 03 /],
   ])('every %s s', (everyS, calendar, cron) => {
     expect(/^OnCalendar=(.*)$/m.exec(timerText(job, everyS))?.[1]).toMatch(calendar)
     expect(cronLine(job, everyS)).toMatch(cron)
+  })
+
+  test.each([
+    [10, 720, false],
+    [1800, 3720, false],
+    [3600, 7320, true],
+    [86_400, 14_520, true],
+  ])('a run every %s s ends after %s s; retried: %s', (everyS, limitS, isRetried) => {
+    const text = serviceText(job, everyS, '/etc/x.env')
+    expect(text).toContain(`Type=simple\nRuntimeMaxSec=${limitS}s\n`)
+    expect(text.includes('Restart=on-failure\n')).toBe(isRetried)
+  })
+
+  // In Helsinki, the hour from 03:00 is missing in spring, and repeated in autumn.
+  describe.skipIf(spawnSync('systemd-analyze', ['calendar', '--iterations=2', 'daily']).status !== 0)('systemd', () => {
+    afterEach(() => vi.unstubAllEnvs())
+
+    test.each([
+      [900, '2027-10-30 23:00'],
+      [3600, '2027-10-30 23:00'],
+      [21_600, '2027-10-30 12:00'],
+      [86_400, '2027-03-26 12:00'],
+    ])('keeps an interval of %s s when the clocks change after %s', (everyS, start) => {
+      vi.stubEnv('TZ', 'Europe/Helsinki')
+      const calendar = /^OnCalendar=(.*)$/m.exec(timerText(job, everyS))?.[1] ?? ''
+      const args = ['calendar', '--iterations=12', `--base-time=${start} UTC`, calendar]
+      const output = execFileSync('systemd-analyze', args, { encoding: 'utf8' })
+      const times = [...output.matchAll(/in UTC\): \w+ (.*)/g)].map(([, time = '']) => Date.parse(time) / 1000)
+      expect(new Set(times.slice(1).map((time, index) => time - (times[index] ?? 0)))).toEqual(new Set([everyS]))
+      if (everyS === 86_400) expect(output).toMatch(/Next elapse: \w+ \S+ 0[23]:/)
+    })
   })
 })
 
