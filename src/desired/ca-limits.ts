@@ -3,7 +3,7 @@ import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import { usagesOf, type LeafKind } from '../pki/leaf.ts'
 import { sansOf } from '../pki/sans.ts'
-import { authorityProblems, forbiddenBy } from '../pki/verify-leaf.ts'
+import { chainProblems, forbiddenBy, untolerated, type Rejection } from '../pki/verify-leaf.ts'
 import { leafRequests, neededNames, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 
@@ -39,10 +39,10 @@ export function refuseForbidden(requests: readonly NamedRequest[], caOf: CaOf): 
   throw combineErrors(errors, `${errors.length} certificates cannot be issued; nothing was changed`)
 }
 
-/** Refuses a CA that cannot sign certificates for this cluster, as far as the inventory shows. */
-export function refuseUnfitCa(cluster: Cluster, ca: Certificate): void {
+/** Refuses a CA that cannot sign certificates for this cluster, as far as the inventory shows. `inUse`: the flaws that its members accept. */
+export function refuseUnfitCa(cluster: Cluster, ca: Certificate, inUse: readonly Rejection[] = []): void {
   const found = [
-    ...authorityProblems(ca, usagesOf('server'), { below: 0, isRoot: true }),
+    ...untolerated(chainProblems([ca], usagesOf('server')), (flaw) => inUse.some((each) => each.flaw === flaw)),
     ...forbiddenBy(ca, sansOf(cluster.nodes.flatMap((node) => neededNames(cluster, node, { addresses: [] })))),
   ]
   if (found.length > 0)

@@ -22,7 +22,7 @@ import { isClientRevoked } from './revoked-clients.ts'
 import type { Formation, Remembered } from './formation.ts'
 import type { StoredState } from '../state/state.ts'
 import type { CaTarget, StageTarget } from './state.ts'
-import { differsFromSigner } from '../pki/signer/differs.ts'
+import { differsFromChain, differsFromSigner } from '../pki/signer/differs.ts'
 import { isSignerOf } from '../pki/signer/issuing-ca.ts'
 import { labelOf } from '../pki/signer/request.ts'
 import { asRequested, fitOf, isSignedElsewhere, lacksNeeded, narrowedRequest } from './signed-certificates.ts'
@@ -171,7 +171,7 @@ export class ClusterPki {
   async withSigner(store: PkiStore, observed: ObservedState): Promise<PkiStore> {
     const { mode, key, subject, caYears: years, leafDays } = this.#cluster.tls
     const isFree = mode !== 'off' && this.#options.caChange === undefined && !store.isUsed
-    if (!isFree || store.next !== undefined || !differsFromSigner(store)) return store
+    if (!isFree || store.next !== undefined || !(differsFromSigner(store) || differsFromChain(store))) return store
     const { notBefore } = issueTimes(observed, Date.now(), leafDays)
     await store.replaceUnusedCa({ from: 'new', key, subject, years, notBefore })
     return store

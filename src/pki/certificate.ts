@@ -1,7 +1,7 @@
 import { X509Certificate, createPublicKey } from 'node:crypto'
 import { DeployError, exitCode } from '../base/errors.ts'
 import type { Secret } from '../base/secret.ts'
-import { hexOf, sequenceIn, elements, extensionsOf } from './der.ts'
+import { hexOf, sequenceIn, elements, extensionsOf, fieldsOf } from './der.ts'
 import { subjectOf, type DistinguishedName } from './distinguished-name.ts'
 import { keyAlgorithm, readKey } from './keys.ts'
 import { ipOf, type Sans } from './sans.ts'
@@ -70,15 +70,31 @@ export function bundleOf(certificates: readonly Certificate[]): string {
   return certificates.map((certificate) => certificate.pem).join('')
 }
 
-/** Whether `ca` signed the certificate, by names, key identifiers and signature. */
+export function derOf({ pem }: Certificate): Uint8Array {
+  return parse(pem).raw
+}
+
+/** Whether etcd takes `ca` for the issuer of the certificate. */
 export function signedBy(certificate: Certificate, ca: Certificate): boolean {
+  return hasIssuerName(certificate, ca) && hasSignatureOf(certificate, ca)
+}
+
+/** Go compares names as bytes, while OpenSSL ignores their string type, case and spacing. */
+export function hasIssuerName(certificate: Certificate, ca: Certificate): boolean {
+  return nameOf(certificate, 'issuer') === nameOf(ca, 'subject')
+}
+
+/** Whether OpenSSL takes `ca` for the issuer, by names, key identifiers and signature. */
+export function hasSignatureOf(certificate: Certificate, ca: Certificate): boolean {
   const [x509, issuer] = [parse(certificate.pem), parse(ca.pem)]
   return x509.checkIssued(issuer) && x509.verify(issuer.publicKey)
 }
 
 /** Whether both are certificates of one CA, which was renewed: each verifies what the other one has signed. */
 export function isSameCa(one: Certificate, other: Certificate): boolean {
-  return one.subject === other.subject && parse(one.pem).publicKey.equals(parse(other.pem).publicKey)
+  return (
+    nameOf(one, 'subject') === nameOf(other, 'subject') && parse(one.pem).publicKey.equals(parse(other.pem).publicKey)
+  )
 }
 
 export function matchesKey(certificate: Certificate, key: Secret): boolean {
@@ -115,6 +131,10 @@ function parse(source: string | Uint8Array): X509Certificate {
   } catch (cause) {
     throw new DeployError({ message: 'not a certificate in PEM or DER', exitCode: exitCode.usage, cause })
   }
+}
+
+function nameOf(certificate: Certificate, field: 'issuer' | 'subject'): string {
+  return hexOf(fieldsOf(derOf(certificate))[field])
 }
 
 /** Node prints one attribute on each line. */

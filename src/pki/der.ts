@@ -27,6 +27,14 @@ export function signedFields(der: Uint8Array): Element[] {
   return elements(sequenceIn(der)[0]?.content)
 }
 
+/** The first of those fields in a certificate. That of X.509 version 1 has no `version`. */
+export function fieldsOf(certificate: Uint8Array) {
+  const all = signedFields(certificate)
+  const version = all.find(({ tag }) => tag === 0xa0)
+  const [serial, algorithm, issuer, , subject, publicKey] = all.filter((field) => field !== version)
+  return { version, serial, algorithm, issuer, subject, publicKey }
+}
+
 /** An object identifier, or any other content, in hex. */
 export function hexOf(element: Element | undefined): string {
   return Buffer.from(element?.content ?? []).toString('hex')

@@ -1,5 +1,5 @@
 import type { Subject } from '../inventory/model.ts'
-import { hexOf, signedFields, elements, type Element } from './der.ts'
+import { hexOf, fieldsOf, elements, type Element } from './der.ts'
 
 export type DistinguishedName = Subject & { cn?: string | undefined }
 
@@ -8,9 +8,7 @@ export type DistinguishedName = Subject & { cn?: string | undefined }
  * key is on a curve without a NIST name (secp256k1, brainpool).
  */
 export function subjectOf(certificate: Uint8Array): DistinguishedName {
-  // version (from X.509 v2 on), serial, signature, issuer, validity, subject
-  const fields = signedFields(certificate).filter(({ tag }) => tag !== 0xa0)
-  const attributes = elements(fields[4]?.content).flatMap(({ content }) => elements(content))
+  const attributes = elements(fieldsOf(certificate).subject?.content).flatMap(({ content }) => elements(content))
   const values = new Map<string, string[]>()
   for (const attribute of attributes) {
     const [type, value] = elements(attribute.content)

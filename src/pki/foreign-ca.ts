@@ -3,8 +3,9 @@ import { usageError } from '../base/errors.ts'
 import type { KeyPair } from './ca.ts'
 import { matchesKey, type Certificate } from './certificate.ts'
 import { keyPem, signingAlgorithm } from './keys.ts'
+import { wrongPurpose } from './verify-leaf.ts'
 
-/** Accepts the CA of another tool if etcd, Go and openssl will accept its certificates; otherwise throws. */
+/** Accepts the CA of another tool if it can sign now; otherwise throws. `chainProblems` judges whether etcd accepts it. */
 export function foreignCa(certificates: readonly Certificate[], keyObject: KeyObject, now: Date): KeyPair {
   const key = keyPem(keyObject)
   const certificate = certificates.find((each) => matchesKey(each, key))
@@ -30,20 +31,14 @@ interface CaProblem {
 }
 
 function problem(certificate: Certificate, now: Date): CaProblem | undefined {
-  const { isCa, notBefore, notAfter, key, usages } = certificate
-  if (!isCa) return { is: 'is not a CA: it lacks CA:TRUE in its basic constraints, or keyCertSign in its key usage' }
+  const { notBefore, notAfter, key } = certificate
+  const purpose = wrongPurpose(certificate, ['serverAuth', 'clientAuth'])
+  if (purpose !== undefined) return { is: purpose }
   if (notAfter <= now) {
     const next = 'let etcd-deploy up create a CA, or etcd-deploy rotate-certs --ca if the cluster is running'
     return { is: `expired on ${notAfter.toISOString()}`, next }
   }
   if (notBefore > now) return { is: `is not valid before ${notBefore.toISOString()}: check the clock` }
   if (Number(/^rsa-(\d+)$/.exec(key)?.[1]) < 2048) return { is: `has a weak key: ${key}, wanted rsa-2048 or more` }
-  const lacking = ['serverAuth', 'clientAuth'].filter((usage) => !usages.includes(usage))
-  // Go rejects certificates whose extended key usages the CA lacks.
-  if (usages.length > 0 && !usages.includes('any') && lacking.length > 0) {
-    return {
-      is: `may not issue the certificates that etcd needs: its extended key usage lacks ${lacking.join(' and ')}`,
-    }
-  }
   return undefined
 }

@@ -6,7 +6,7 @@ import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { keyPem, makeKey, readKey, type KeyAlgorithm } from './keys.ts'
 import type { Sans } from './sans.ts'
-import { hasNameConstraints, rejectionsOf } from './verify-leaf.ts'
+import { hasNameConstraints, rejectionsOf, untolerated } from './verify-leaf.ts'
 import { library, nameOf, randomSerial, signing, wholeSeconds, type Library } from './x509.ts'
 
 export type LeafKind = 'server' | 'peer' | 'client'
@@ -55,9 +55,9 @@ export async function makeLeaf(ca: KeyPair, request: LeafRequest): Promise<Leaf>
   return { certificate, key: keyPem(key), clamped }
 }
 
-/** Throws if members would reject the certificate, so that it is never written. */
+/** Throws if members would reject the certificate, so that it is never written. The flaws of its CA were judged at the import. */
 function refuseRejected(leaf: Certificate, ca: Certificate): void {
-  const rejections = rejectionsOf(leaf, [ca]).filter(({ dependsOnRelease }) => dependsOnRelease !== true)
+  const rejections = untolerated(rejectionsOf(leaf, [ca]), () => true)
   if (rejections.length === 0) return
   throw refusedError({
     message: `members would reject the new certificate "${leaf.subject}"`,

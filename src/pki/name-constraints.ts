@@ -16,7 +16,13 @@ interface NameTrees {
   /** `example.com`: the domain and all below it; `.example.com`: only names below it. */
   dnsNames: string[]
   ranges: Range[]
+  /** Domains as above, or whole addresses. */
+  emails: string[]
+  /** The domains of their hosts. */
+  uris: string[]
 }
+
+export type AllNames = Sans & { emails?: string[]; uris?: string[] }
 
 interface Range {
   address: Uint8Array
@@ -39,23 +45,44 @@ export function readNameConstraints(value: Uint8Array): NameConstraints {
 }
 
 /** The names and addresses that these constraints forbid. Go applies them to every name of a certificate, not only to the one that a client uses. */
-export function forbiddenNames({ permitted, excluded }: NameConstraints, { dnsNames, ipAddresses }: Sans): string[] {
-  const allowsDns = permitted.dnsNames.length === 0
-  const allowsIp = permitted.ranges.length === 0
+export function forbiddenNames(constraints: NameConstraints, names: AllNames): string[] {
+  const { dnsNames, ipAddresses, emails = [], uris = [] } = names
+  const breaks = <T>(of: (trees: NameTrees) => T[], matches: (tree: T) => boolean): boolean => {
+    const [permitted, excluded] = [of(constraints.permitted), of(constraints.excluded)]
+    return (permitted.length > 0 && !permitted.some(matches)) || excluded.some(matches)
+  }
+  // Under any constraints, Go also rejects each name that it could not compare.
+  const isOutside = (name: string, kind: 'dnsNames' | 'emails' | 'uris', whole = name): boolean =>
+    !/^[^.]/.test(name) ||
+    !domain.test(name) ||
+    breaks(
+      (trees) => trees[kind],
+      (tree) => tree === whole.toLowerCase() || isWithin(name, tree),
+    )
   return [
     ...dnsNames.filter(
-      (name) =>
-        !(allowsDns || permitted.dnsNames.some((tree) => isWithin(name, tree))) ||
-        excluded.dnsNames.some((tree) => isWithin(name, tree) || mayStandFor(name, tree)),
+      (name) => isOutside(name, 'dnsNames') || constraints.excluded.dnsNames.some((tree) => mayStandFor(name, tree)),
     ),
-    ...ipAddresses.filter((address) => {
-      const bytes = bytesOfIp(address)
-      return (
-        !(allowsIp || permitted.ranges.some((range) => contains(range, bytes))) ||
-        excluded.ranges.some((range) => contains(range, bytes))
-      )
+    ...ipAddresses.filter((address) =>
+      breaks(
+        ({ ranges }) => ranges,
+        (range) => contains(range, bytesOfIp(address)),
+      ),
+    ),
+    ...emails.filter((email) => isOutside(mailbox.exec(email)?.[1] ?? '', 'emails', email)),
+    ...uris.filter((uri) => {
+      const host = uriHost(uri) ?? ''
+      return isIP(host) !== 0 || isOutside(host, 'uris')
     }),
   ]
+}
+
+/** Returns the host of a URI, which is empty for a URN. Returns undefined if Go cannot read the URI. */
+export function uriHost(uri: string): string | undefined {
+  const [isUri, authority = ''] = /^[a-z][a-z\d+.-]*:(?:\/\/([^/?#]*))?/i.exec(uri) ?? []
+  const host = /^(?:[\w.~:%-]*@)?(?:([\w-]+(?:\.[\w-]+)*)|\[([\da-f:.]+)\])?(?::\d*)?$/i.exec(authority)
+  if (isUri === undefined || host === null || /[^ -~]|%(?![\da-f]{2})/i.test(uri)) return undefined
+  return host[1] ?? host[2] ?? ''
 }
 
 export function permittedText({ permitted }: NameConstraints): string {
@@ -67,6 +94,7 @@ const tag = { email: 0x81, dns: 0x82, uri: 0x86, ip: 0x87 }
 const checkedByGo = Object.values(tag)
 /** Labels of printable characters without an at sign, maybe a dot before them. */
 const domain = /^\.?(?:[!-\-/-?A-~]+(?:\.[!-\-/-?A-~]+)*)?$/
+const mailbox = /^[\w!#$%&'*+/=?^`{|}~-]+(?:\.[\w!#$%&'*+/=?^`{|}~-]+)*@(.+)$/
 
 /** As Go parses constraints: no dot at the end of a domain, no gaps in the mask of a network. */
 function isReadable(base: Element): boolean {
@@ -93,8 +121,9 @@ function latin1({ content }: Element): string {
 
 function treesOf(bases: readonly Element[]): NameTrees {
   const ranges = bases.filter((base) => base.tag === tag.ip).map(({ content }) => rangeOf(content))
-  const dnsNames = bases.filter((base) => base.tag === tag.dns).map((base) => latin1(base).toLowerCase())
-  return { dnsNames, ranges }
+  const texts = (kind: number): string[] =>
+    bases.filter((base) => base.tag === kind).map((base) => latin1(base).toLowerCase())
+  return { dnsNames: texts(tag.dns), ranges, emails: texts(tag.email), uris: texts(tag.uri) }
 }
 
 function rangeOf(bytes: Uint8Array): Range {

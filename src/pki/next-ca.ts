@@ -65,7 +65,8 @@ export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): P
   if (authorities.some(({ certificate }) => certificate.subject === subject)) {
     throw new DeployError({
       message: `${keys.folder} has another CA with the subject "${subject}"`,
-      answered: 'a verifier cannot distinguish two CAs with the same subject',
+      answered:
+        'a verifier cannot distinguish two CAs with the same subject; a renewed one must keep its key and the bytes of its name',
       next: 'import a CA with another subject, or let etcd-deploy rotate-certs --ca create one',
       exitCode: exitCode.usage,
     })

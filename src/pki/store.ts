@@ -6,6 +6,7 @@ import { canonicalSerial, isSameCa, matchesKey, type Certificate } from './certi
 import { leavesOf, type Changed, type Contents, type StoredCa, type StoredLeaf } from './contents.ts'
 import { makeCrl } from './crl.ts'
 import { crlFile, leafFiles, loadLeaf, stateFile } from './files.ts'
+import { flawsInUse } from './flaws-in-use.ts'
 import { makeLeaf, type Leaf, type LeafKind, type LeafRequest } from './leaf.ts'
 import { beginRotation, importCa, type NextCa } from './next-ca.ts'
 import { reservedPeerName } from './peer-name.ts'
@@ -37,6 +38,7 @@ import type { Signer } from '../inventory/model.ts'
 import { withoutRequests, type PendingRequest } from './signer/pending.ts'
 import type { WantedLeaf } from './signer/request.ts'
 import { Signing } from './signer/signing.ts'
+import type { Rejection } from './verify-leaf.ts'
 
 export type { StoredCa, StoredLeaf } from './contents.ts'
 export type { NextCa } from './next-ca.ts'
@@ -169,6 +171,11 @@ export class PkiStore {
   /** Whether the CA that signs certificates has signed any. Until then, it can be replaced without a rotation. */
   get isUsed(): boolean {
     return this.issued.some(({ ca }) => ca === this.generation)
+  }
+
+  /** The flaws of its CAs and certificates that the members accept now, although other releases of etcd or some clients reject them. */
+  get flaws(): Rejection[] {
+    return flawsInUse(this.#contents)
   }
 
   /** The CAs of a generation that sign certificates. */

@@ -117,7 +117,7 @@ function tlsFlags(folder: string): Record<string, string> {
 }
 
 /** Chooses ports below the range for outgoing connections, which could otherwise take the port of a member while it is down. */
-async function freePorts(count: number): Promise<number[]> {
+export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>()
   while (ports.size < count) {
     const port = 20_000 + Math.floor(Math.random() * 12_000)

@@ -1,7 +1,8 @@
 import { DeployError } from '../../base/errors.ts'
-import { signedBy, type Certificate } from '../certificate.ts'
+import { hasSignatureOf, type Certificate } from '../certificate.ts'
+import { unsupportedExtensions, unsupportedSignature } from '../go-parser.ts'
 import type { LeafKind } from '../leaf.ts'
-import { rejectionsOf, unsupportedExtensions } from '../verify-leaf.ts'
+import { addedByChain, rejectionsOf, untolerated, type Rejection, type Tolerates } from '../verify-leaf.ts'
 import { labelOf, type Requested } from './request.ts'
 
 /** What is wrong with the answer of a signer, and what to change there. */
@@ -14,7 +15,8 @@ export interface AnswerCheck {
   name: string
   kind: LeafKind
   requested: Requested
-  ca: Certificate
+  ca: { certificate: Certificate; chain?: readonly Certificate[] | undefined }
+  tolerates: Tolerates
   /** Whether another certificate of this cluster has this serial number. */
   isTaken: (serial: string) => boolean
   now: Date
@@ -41,24 +43,40 @@ export function refuseUnfitAnswer(answer: Certificate, check: AnswerCheck, sourc
   })
 }
 
-function chainFaults(answer: Certificate, { ca, requested }: AnswerCheck): Fault[] {
-  if (!signedBy(answer, ca))
+/** The next steps if a CA above the signer rejects server certificates. */
+export function chainAdvice({ forbidden }: Rejection): string {
+  const without =
+    'remove the CAs above the issuing one from tls.signer.ca, and let all clients trust the issuing CA itself'
+  return forbidden === undefined
+    ? `use a signer with another chain; or ${without}`
+    : `to request fewer names, set tls.signer.names: 'needed'; or ${without}`
+}
+
+function chainFaults(answer: Certificate, { ca, kind, requested, tolerates }: AnswerCheck): Fault[] {
+  const { subject } = ca.certificate
+  if (!hasSignatureOf(answer, ca.certificate))
     return [
       {
-        is: `it is signed by ${answer.issuer === ca.subject ? 'another CA named ' : ''}"${answer.issuer}", not by "${ca.subject}"`,
+        is: `it is signed by ${answer.issuer === subject ? 'another CA named ' : ''}"${answer.issuer}", not by "${subject}"`,
         next: 'set tls.signer.ca to the CA that signs directly, not to a root above it; or let that CA sign',
       },
     ]
+  const own = rejectionsOf({ ...answer, usages: requested.usages }, [ca.certificate])
+  const above =
+    kind === 'server' ? addedByChain((path) => rejectionsOf({ ...answer, usages: ['serverAuth'] }, path), ca) : []
   return [
-    ...rejectionsOf({ ...answer, usages: requested.usages }, [ca])
-      .filter(({ dependsOnRelease }) => dependsOnRelease !== true)
-      .map(({ reason }) => ({ is: reason, next: "change this in the signer's profile: etcd would reject it" })),
-    ...unsupportedExtensions(answer).map((oid) => ({
-      is: `it has a critical extension that etcd does not support: ${oid}`,
-      next: `in the signer's profile, remove the extension ${oid}, or do not mark it as critical`,
-    })),
+    ...untolerated(own, tolerates).map(({ reason }) => ({ is: reason, next: profileAdvice(answer) })),
+    ...untolerated(above, tolerates).map((each) => ({ is: each.reason, next: chainAdvice(each) })),
     ...(answer.isCa ? [{ is: 'it is a CA', next: "in the signer's profile, set CA:FALSE" }] : []),
   ]
+}
+
+function profileAdvice(answer: Certificate): string {
+  const [oid] = unsupportedExtensions(answer)
+  if (oid !== undefined) return `in the signer's profile, remove the extension ${oid}, or do not mark it as critical`
+  return unsupportedSignature(answer) === undefined
+    ? "change this in the signer's profile: etcd would reject it"
+    : 'let the signer use SHA-256, SHA-384 or SHA-512, and with RSA-PSS a salt as long as the hash'
 }
 
 function nameFaults(answer: Certificate, { requested }: AnswerCheck): Fault[] {
@@ -73,10 +91,10 @@ function nameFaults(answer: Certificate, { requested }: AnswerCheck): Fault[] {
     is: `its common name is ${quoted(answer.name.cn)} instead of ${quoted(requested.cn)}`,
     next: "let the signer's profile take the subject from the request: etcd identifies users and members by the common name",
   }
-  // Members admit every certificate of this CA, and root may do everything.
+  // Members admit every certificate of this CA, and root may do everything. Of several common names, Go takes the last.
   const isOther = requested.keepsCn
     ? answer.name.cn !== requested.cn
-    : answer.name.cn === 'root' && requested.cn !== 'root'
+    : answer.name.cn?.split(', ').at(-1) === 'root' && requested.cn !== 'root'
   return [...(dropped.length > 0 ? [names] : []), ...(isOther ? [cn] : [])]
 }
 

@@ -1,6 +1,6 @@
 import { usageError } from '../../base/errors.ts'
 import type { Signer } from '../../inventory/model.ts'
-import { isSameCa, signedBy, type Certificate } from '../certificate.ts'
+import { hasSignatureOf, isSameCa, type Certificate } from '../certificate.ts'
 import type { StorableCa } from '../files.ts'
 import type { Authority } from '../state.ts'
 import { readCertificateFile } from './read-file.ts'
@@ -38,7 +38,7 @@ const known = new WeakMap<Signer, IssuingCa>()
 
 function lowestOf(all: readonly Certificate[], path: string): IssuingCa {
   const cas = all.filter(({ isCa }) => isCa)
-  const lowest = cas.filter((ca) => !cas.some((other) => !isSameCa(other, ca) && signedBy(other, ca)))
+  const lowest = cas.filter((ca) => !cas.some((other) => !isSameCa(other, ca) && hasSignatureOf(other, ca)))
   const [certificate, ...others] = lowest.toSorted((one, other) => other.notAfter.getTime() - one.notAfter.getTime())
   const next = 'set tls.signer.ca to the certificate of the one CA that signs the requests, with or without its chain'
   if (certificate === undefined) throw usageError(`${path} contains no CA, but "${all[0]?.subject}"`, next)
@@ -52,6 +52,6 @@ function lowestOf(all: readonly Certificate[], path: string): IssuingCa {
 
 function above(ca: Certificate, all: readonly Certificate[]): Certificate[] {
   const rest = all.filter((other) => !isSameCa(other, ca))
-  const issuer = rest.find((other) => signedBy(ca, other))
+  const issuer = rest.find((other) => hasSignatureOf(ca, other))
   return issuer === undefined ? [] : [issuer, ...above(issuer, rest)]
 }

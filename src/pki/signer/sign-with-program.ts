@@ -9,7 +9,7 @@ import { runSigner, type Program } from './run-program.ts'
 export async function signWithProgram(
   program: Program,
   wanted: WantedLeaf,
-  check: Pick<AnswerCheck, 'requested' | 'ca' | 'isTaken'>,
+  check: Pick<AnswerCheck, 'requested' | 'ca' | 'tolerates' | 'isTaken'>,
 ): Promise<KeyPair & { request: string }> {
   const { name, kind, lagMs = 0 } = wanted
   const { key, request } = await makeRequest(check.requested)

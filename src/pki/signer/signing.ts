@@ -5,9 +5,10 @@ import type { Signer } from '../../inventory/model.ts'
 import type { KeyPair } from '../ca.ts'
 import { matchesKey, type Certificate } from '../certificate.ts'
 import type { Changed, Contents } from '../contents.ts'
+import { flawsInUse } from '../flaws-in-use.ts'
 import type { LeafKind } from '../leaf.ts'
-import { authorityProblems } from '../verify-leaf.ts'
-import { longestWaitMs, refuseUnfitAnswer } from './check-answer.ts'
+import { addedByChain, chainProblems, forbiddenBy, untolerated, type Tolerates } from '../verify-leaf.ts'
+import { chainAdvice, longestWaitMs, refuseUnfitAnswer } from './check-answer.ts'
 import { isSignerOf, issuingCaOf } from './issuing-ca.ts'
 import {
   addAnswers,
@@ -118,9 +119,9 @@ export class Signing {
   /** Throws unless the certificate answers this request. `others` are accepted together with it. */
   check(pending: PendingRequest, answer: Certificate, others: readonly Certificate[], source: string): void {
     if (this.signer === undefined) throw new Error('only a signer has requests')
-    const ca = issuingCaOf(this.signer).certificate
+    const ca = issuingCaOf(this.signer)
     const isTaken = (serial: string): boolean => this.#isTaken(serial, others, pending)
-    refuseUnfitAnswer(answer, { ...pending, ca, isTaken, now: new Date() }, source)
+    refuseUnfitAnswer(answer, { ...pending, ca, tolerates: this.#tolerates, isTaken, now: new Date() }, source)
   }
 
   /** Stores answers that have passed `check`. */
@@ -138,7 +139,7 @@ export class Signing {
   }
 
   #lacking<T extends WantedLeaf>(all: readonly T[], ca: SignerCa): T[] {
-    if (all.length > 0) refuseUnusable(this.signer, ca, all)
+    if (all.length > 0) refuseUnusable(this.signer, ca, all, this.#tolerates)
     return all.filter((wanted) => this.#waiting(wanted, ca) === undefined)
   }
 
@@ -160,21 +161,24 @@ export class Signing {
   }
 
   /** One after the other, because the database of `openssl ca` and a smart card serve one request at a time. */
-  async #make(all: readonly WantedLeaf[], { certificate: ca, kinds = [] }: SignerCa): Promise<NewRequest[]> {
+  async #make(all: readonly WantedLeaf[], { certificate, kinds = [] }: SignerCa): Promise<NewRequest[]> {
     const made: NewRequest[] = []
     const { signer } = this
     for (const wanted of all) {
       const { name, kind } = wanted
       const requested = requestedOf(wanted, kinds)
-      const about = { name, kind, requested, ca: caKeyId(ca), since: new Date().toISOString() }
+      const about = { name, kind, requested, ca: caKeyId(certificate), since: new Date().toISOString() }
       const others = made.flatMap((each) => each.certificate ?? [])
       const isTaken = (serial: string): boolean => this.#isTaken(serial, others)
       const program = signer?.signWith && { ...signer, signWith: signer.signWith }
-      const check = { requested, ca, isTaken }
+      const ca = { certificate, chain: signer && issuingCaOf(signer).chain }
+      const check = { requested, ca, tolerates: this.#tolerates, isTaken }
       made.push({ ...about, ...(await (program ? signWithProgram(program, wanted, check) : makeRequest(requested))) })
     }
     return made
   }
+
+  readonly #tolerates: Tolerates = (flaw) => flawsInUse(this.#storage.contents()).some((each) => each.flaw === flaw)
 
   #isTaken(serial: string, others: readonly Certificate[], own?: PendingRequest): boolean {
     const { leaves, revoked } = this.#storage.contents().state
@@ -193,14 +197,15 @@ function refuseUnusable(
   signer: Signer | undefined,
   { certificate, kinds = [] }: SignerCa,
   all: readonly WantedLeaf[],
+  tolerates: Tolerates,
 ): void {
   const { subject, notAfter } = certificate
   // This read reports a file that is missing or wrong.
-  const named = signer && issuingCaOf(signer).certificate
+  const named = signer && issuingCaOf(signer)
   if (!isSignerOf(signer, certificate))
     throw refusedError({
       code: 'signer-differs',
-      message: `no certificate for ${all.map(labelOf).join(', ')}: the cluster uses the CA "${subject}", but the inventory names ${named === undefined ? 'no signer' : `"${named.subject}"`}`,
+      message: `no certificate for ${all.map(labelOf).join(', ')}: the cluster uses the CA "${subject}", but the inventory names ${named === undefined ? 'no signer' : `"${named.certificate.subject}"`}`,
       next: [
         'move the cluster to the CA of the inventory: etcd-deploy rotate-certs --ca',
         'or set tls.signer to the CA in use',
@@ -209,9 +214,7 @@ function refuseUnusable(
   const usages = [...new Set(all.flatMap((wanted) => requestedOf(wanted, kinds).usages))]
   const [reason] = [
     ...(notAfter <= new Date() ? [`the CA "${subject}" expired on ${notAfter.toISOString()}`] : []),
-    ...authorityProblems(certificate, usages, { below: 0, isRoot: true }).flatMap((each) =>
-      each.dependsOnRelease === true ? [] : each.reason,
-    ),
+    ...untolerated(chainProblems([certificate], usages), tolerates).map((each) => each.reason),
   ]
   if (reason !== undefined)
     throw refusedError({
@@ -219,6 +222,13 @@ function refuseUnusable(
       message: reason,
       next: 'set tls.signer.ca to another CA; then, if the cluster is running: etcd-deploy rotate-certs --ca',
     })
+  const servers = all.filter(({ kind }) => kind === 'server')
+  const judge = (path: readonly Certificate[]) => [
+    ...chainProblems(path, ['serverAuth']),
+    ...path.flatMap((above) => servers.flatMap((wanted) => forbiddenBy(above, wanted))),
+  ]
+  const [above] = untolerated(addedByChain(judge, { certificate, chain: named?.chain }), tolerates)
+  if (above !== undefined) throw refusedError({ code: 'ca-unfit', message: above.reason, next: chainAdvice(above) })
 }
 
 function stillRequested(lacking: readonly WantedLeaf[]): DeployError {

@@ -6,9 +6,13 @@ import { makeLeaf } from '../../../src/pki/leaf.ts'
 import { sansOf } from '../../../src/pki/sans.ts'
 import { rejectionsOf } from '../../../src/pki/verify-leaf.ts'
 import { Secret } from '../../../src/base/secret.ts'
+import { encode, sequence } from '../../../src/pki/der.ts'
+import { keyPem } from '../../../src/pki/keys.ts'
+import { algorithm, craftCa, nameOf, text } from './crafted.ts'
 import { ecKey, opensslCa } from './foreign-material.ts'
 import { openssl, temporaryFile } from './openssl.ts'
 import { leafRequest, sampleCa } from './samples.ts'
+import { verdictCases } from './verdict-cases.ts'
 
 const basics = ['-addext', 'basicConstraints=critical,CA:TRUE', '-addext', 'keyUsage=critical,keyCertSign,cRLSign']
 
@@ -55,7 +59,10 @@ test.each([
   const ca = caWith(extension)
   const { certificate } = await makeLeaf(ca, leafRequest())
   expect(rejectionsOf(certificate, [ca.certificate])).toEqual([
-    { dependsOnRelease: true, reason: expect.stringMatching(`some releases of etcd reject: ${name}$`) as string },
+    {
+      flaw: expect.stringContaining(name) as string,
+      reason: expect.stringMatching(`some releases of etcd reject: ${name}$`) as string,
+    },
   ])
 })
 
@@ -71,6 +78,28 @@ test('a client of a CA with name constraints has an alternative name, without wh
   expect([...certificate.dnsNames, ...certificate.ipAddresses]).toEqual([])
   const without = await makeLeaf(await sampleCa(), request)
   expect(rejectionsOf(without.certificate, [ca.certificate]).at(-1)?.reason).toMatch(/has no alternative names$/)
+})
+
+// test/integration/certificates/verdicts.test.ts asks etcd for the same verdicts.
+test.each(verdictCases)('%s is %s', (_, verdict, make) => {
+  const [leaf, ...authorities] = make().map(({ certificate }) => certificate)
+  expect(rejectionsOf({ ...leaf!, usages: ['clientAuth'] }, authorities).length === 0).toBe(verdict === 'good')
+})
+
+test.each([
+  ['a PrintableString', nameOf(text(0x13, 'My CA'))],
+  ['a TeletexString', nameOf(text(0x14, 'M\xfcller'))],
+  ['a BMPString', nameOf(text(0x1e, '\0a\x04\x16'))],
+  ['a NumericString', nameOf(text(0x12, '12'))],
+  ['a UTF8String with a byte order mark', nameOf(encode(0x0c, Buffer.from('\ufeffCA')))],
+  [
+    'two unsorted attributes in one set',
+    sequence(encode(0x31, ...['b', 'a'].map((cn) => algorithm('2.5.4.3', text(0x0c, cn))))),
+  ],
+])('the certificates of a CA whose name has %s repeat its bytes', async (_, name) => {
+  const { certificate, key } = craftCa({ name })
+  const leaf = await makeLeaf({ certificate, key: keyPem(key) }, leafRequest())
+  expect(rejectionsOf(leaf.certificate, [certificate])).toEqual([])
 })
 
 describe('a chain', () => {

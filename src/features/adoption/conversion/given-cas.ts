@@ -1,7 +1,12 @@
 import { refusedError, usageError } from '../../../base/errors.ts'
+import { refusal, type Problem } from '../../../engine/problem.ts'
+import type { Cluster } from '../../../inventory/model.ts'
 import type { KeyPair } from '../../../pki/ca.ts'
 import { isSameCa } from '../../../pki/certificate.ts'
 import { readForeignCa } from '../../../pki/read-foreign-ca.ts'
+import { issuingCaOf } from '../../../pki/signer/issuing-ca.ts'
+import { chainProblems } from '../../../pki/verify-leaf.ts'
+import { flawProblems } from '../../../preflight/ca-flaws.ts'
 import type { FoundCa } from '../survey/found-cas.ts'
 
 export interface CaOptions {
@@ -32,6 +37,21 @@ export function refuseOtherCas(given: readonly KeyPair[], found: readonly FoundC
   if (found.length === 0 || given.every(isFound)) return
   const subjects = found.map(({ certificate }) => `"${certificate.subject}"`).join(' or ')
   throw refusedError({ message: `the key does not belong to ${subjects}, the CA of the members` })
+}
+
+/** If the key of a found CA is lost, the converted members trust the inventory's signer too, and one that etcd cannot read would stop them. */
+export function checkFoundCas({ pki: { signer } }: Cluster, found: readonly FoundCa[]): Problem[] {
+  const flaws = found.flatMap(({ certificate }) => chainProblems([certificate], []))
+  const joins = signer !== undefined && found.some(({ at, given }) => (at ?? given) === undefined)
+  const unfit = (joins ? chainProblems([issuingCaOf(signer).certificate], []) : []).filter(
+    ({ reason, flaw }) => !flaws.some((each) => (flaw === undefined ? each.reason === reason : each.flaw === flaw)),
+  )
+  return [
+    ...flawProblems(flaws),
+    ...unfit.flatMap(({ reason }) =>
+      refusal({ code: 'ca-unfit', message: reason, next: 'set tls.signer.ca to another CA' }),
+    ),
+  ]
 }
 
 function filesOf({ caCert, caKey, peerCaCert, peerCaKey }: CaOptions) {

@@ -61,7 +61,9 @@ export async function lendRootCertificate(
   const leaf = program
     ? await signWithProgram(program, wanted, {
         requested: requestedOf(wanted, []),
-        ca: certificate,
+        ca: { certificate },
+        // The login with this certificate proves it at once.
+        tolerates: () => true,
         isTaken: () => false,
       })
     : key && (await makeLeaf({ certificate, key }, wanted))

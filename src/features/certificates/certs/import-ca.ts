@@ -31,7 +31,7 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     const { fingerprint } = ca.certificate
     const isKnown = store?.authorities.some(({ certificate }) => certificate.fingerprint === fingerprint) === true
     // The cluster may already use a known CA.
-    if (!isKnown) refuseUnfitCa(cluster, ca.certificate)
+    if (!isKnown) refuseUnfitCa(cluster, ca.certificate, store?.flaws)
     const leftOut = namesLeftOut(cluster, ca.certificate)
     if (leftOut.length > 0)
       printNote(

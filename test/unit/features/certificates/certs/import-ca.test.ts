@@ -2,10 +2,13 @@ import { readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { readCertificate } from '../../../../../src/pki/certificate.ts'
-import { openPki } from '../../../../../src/pki/open.ts'
+import { keyPem } from '../../../../../src/pki/keys.ts'
+import { createPkiFrom, openPki } from '../../../../../src/pki/open.ts'
 import { Secret } from '../../../../../src/base/secret.ts'
 import { caExtensions, opensslCa, passphrase } from '../../../pki/foreign-material.ts'
-import { openssl } from '../../../pki/openssl.ts'
+import { craftCa, nameOf, text, type Crafted } from '../../../pki/crafted.ts'
+import { openssl, temporaryFile } from '../../../pki/openssl.ts'
+import { leafRequest } from '../../../pki/samples.ts'
 import { madePki, site } from './run.ts'
 import type { Site } from './run.ts'
 
@@ -169,5 +172,37 @@ describe('a renewed CA: a new certificate for the same name and key', () => {
     const other = opensslCa(...caExtensions)
     const refused = await at.certs('import-ca', '--cert', other.cert, '--key', other.key)
     expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('another CA with the subject') })
+  })
+})
+
+describe('a CA with a negative serial number, which only an older etcd reads', () => {
+  const name = nameOf(text(0x13, 'Old'))
+  const old = craftCa({ name, serial: 'f9', notAfter: text(0x17, '490101000000Z') })
+  const imported = ({ certificate, key }: Crafted) =>
+    at.certs('import-ca', '--cert', temporaryFile(certificate.pem), '--key', temporaryFile(keyPem(key).reveal()))
+  const inUse = async (): Promise<void> => {
+    const ofOld = { ca: { certificate: old.certificate, key: keyPem(old.key) }, revoked: [] }
+    const store = await createPkiFrom(join(at.folder, 'pki'), 'prod', ofOld, {
+      thisUpdate: new Date(),
+      nextUpdate: new Date(),
+    })
+    await store.issue([{ ...leafRequest(), name: 'node1' }])
+  }
+
+  test('is refused for a new cluster', async () => {
+    expect(await imported(old)).toMatchObject({ code: 2, stderr: expect.stringContaining('negative serial') })
+  })
+
+  test('can be renewed and replaced in a cluster that uses it', async () => {
+    await inUse()
+    const renewed = await imported(craftCa({ name, serial: 'f8', key: old.key }))
+    expect(renewed).toMatchObject({ code: 0, stderr: expect.stringContaining('renewed the CA') })
+    expect((await imported(craftCa())).stderr).toContain('rotate-certs --ca --to imported')
+  })
+
+  test('is not renewed by a certificate with its name in another string type, as etcd would reject all present ones', async () => {
+    await inUse()
+    const respelled = await imported(craftCa({ name: nameOf(text(0x0c, 'Old')), key: old.key }))
+    expect(respelled).toMatchObject({ code: 2, stderr: expect.stringContaining('the bytes of its name') })
   })
 })
