@@ -14,11 +14,11 @@ beforeAll(async () => {
   await labReset(['node1', 'node2'])
   await makeController('node2', scratch, { nodes: { node1: { address: labHost('node1').address } } })
   await typed('etcd-deploy up; etcd-deploy maintain --install')
-  await expect.poll(state, patience).toBe('dead success')
 })
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
 test('systemd takes the settings of the nightly timer', async () => {
+  await expect.poll(state, patience).toBe('dead success')
   const shown = await typed(`systemctl show ${unit}.service ${unit}.timer`)
   for (const setting of [
     /^RuntimeMaxUSec=4h 2min$/m,
@@ -32,7 +32,7 @@ test('systemd takes the settings of the nightly timer', async () => {
 test('a run that cannot reach the hosts is repeated until it can', async () => {
   await shorten('RestartSec=4s')
   await hostOutput('node1', 'systemctl stop ssh')
-  await typed(`systemctl start --no-block ${unit}`)
+  await typed(`systemctl start ${unit}`)
   await expect.poll(state, patience).toBe('auto-restart exit-code')
   await hostOutput('node1', 'systemctl start ssh')
   await expect.poll(state, patience).toBe('dead success')
@@ -40,7 +40,7 @@ test('a run that cannot reach the hosts is repeated until it can', async () => {
 
 test('a run that hangs is ended and repeated', async () => {
   await shorten('RestartSec=4s', 'RuntimeMaxSec=15s')
-  await typed(`systemctl start --no-block ${unit}; until systemctl kill -s STOP ${unit}; do :; done`)
+  await typed(`systemctl start ${unit}; until systemctl kill -s STOP ${unit}; do :; done`)
   await expect.poll(state, patience).toBe('auto-restart timeout')
   await expect.poll(state, patience).toBe('dead success')
 })
@@ -59,7 +59,7 @@ test('a run that needs a person is not repeated', async () => {
 test('the retries of a lasting failure end, the timer stays, and a new installation starts a run', async () => {
   await shorten('RestartSec=1s')
   await hostOutput('node1', 'systemctl stop ssh')
-  await typed(`systemctl start --no-block ${unit}`)
+  await typed(`systemctl start ${unit}`)
   await expect.poll(state, patience).toMatch(/^failed /)
   expect(await typed(`systemctl show ${unit} -p NRestarts; systemctl show ${unit}.timer -p SubState`)).toBe(
     'NRestarts=6\nSubState=waiting\n',
