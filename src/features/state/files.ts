@@ -10,6 +10,9 @@ export type Digests = Readonly<Record<string, string>>
 
 export const recordName = 'operation.json'
 
+/** Far above any real state. A longer encrypted file counts as damaged. */
+export const largestState = 64 * 2 ** 20
+
 const known = new WeakMap<Buffer, string>()
 
 export function digestOf(bytes: Buffer): string {

@@ -13,14 +13,23 @@ export interface Entry {
 /** A state with its ancestors, ordered by serial. After a resolved fork, they include both branches. */
 export interface Lineage extends Entry {
   history: readonly Entry[]
+  /** Random, and the same in all states of one cluster, whatever its name. States of etcd-deploy 1.0.0 have none. */
+  identity?: string
 }
 
-/** Limits the size of a state. A copy that is older than all of these ancestors counts as one of them. */
+/** Limits the size of a state. A state of the same identity that is older than all of these ancestors counts as one of them. */
 export const longestHistory = 1000
 
 /** Whether the state has this ID, or an ancestor with it. */
 export function includes({ id, history }: Lineage, other: string): boolean {
   return id === other || history.some((each) => each.id === other)
+}
+
+/** A name and a passphrase can be used again. So only the identity, or a state in both histories, shows that two are of one cluster. */
+export function isSameCluster(one: Lineage, other: Lineage): boolean {
+  if (hasSameIdentity(one, other)) return true
+  const ids = new Set([one, ...one.history].map(({ id }) => id))
+  return [other, ...other.history].some(({ id }) => ids.has(id))
 }
 
 /** Returns the states that no other one has replaced, the highest serial first. More than one is a fork. */
@@ -58,5 +67,9 @@ export function timeText(time: string): string {
 function replaces(state: Lineage, older: Lineage): boolean {
   const [oldest] = state.history
   const isBeyond = state.history.length >= longestHistory && oldest !== undefined && older.serial <= oldest.serial
-  return isBeyond || includes(state, older.id)
+  return (isBeyond && hasSameIdentity(state, older)) || includes(state, older.id)
+}
+
+function hasSameIdentity({ identity }: Lineage, other: Lineage): boolean {
+  return identity !== undefined && identity === other.identity
 }

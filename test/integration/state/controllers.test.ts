@@ -1,8 +1,18 @@
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { Inventory } from '../../../src/inventory/define.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { runEtcdDeploy, type Run, type RunOptions } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
@@ -14,6 +24,7 @@ import { eventsOf, eventText, expectDone, notesOf, problemsOf, problemText, summ
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf, tlsOf } from '../support/store.ts'
 import { unpackWithAge } from './age.ts'
+import { earlierState } from './earlier-state.ts'
 
 // The life of one cluster whose controllers come and go. They share nothing but the inventory and the passphrase.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -132,6 +143,26 @@ test('neither an old nor a forged copy on a host replaces the state', async () =
   await expectSameState()
 })
 
+test('the state of an earlier cluster with this name runs no code, and replaces nothing', async () => {
+  const marker = join(home, 'ran')
+  const fetch = (host: NodeName) => ['state', 'fetch', `deploy@${labHost(host).address}`, '--key', stateFiles.key]
+  const plant = async (nodes: NodeName[]): Promise<void> => {
+    const code = `process.getBuiltinModule('fs').writeFileSync(${JSON.stringify(marker)}, '')`
+    const sealed = await earlierState({ ...ana.inventory, nodes: addressesOf(nodes) }, code, first)
+    await hostOutput('node1', `base64 -d >${stateFile}`, sealed.toString('base64'))
+  }
+  await plant(['node1'])
+  expectCode(await runIn('fay', fetch('node1'), first), 'state-foreign')
+  await plant(hosts)
+  expectCode(await runIn('fay', [...fetch('node1'), '--yes'], first), 'state-foreign')
+  expect(readdirSync(join(home, 'fay'))).toEqual([])
+  await expectDone(runIn('fay', fetch('node2'), first))
+  expect(existsSync(marker)).toBe(false)
+  const up = await ana.run('up')
+  expect([up.code, warningsOf(up)], eventText(up)).toEqual([0, expect.stringContaining('of another cluster')])
+  await expectSameState()
+})
+
 test('one controller is deleted in the middle of a CA rotation, and the other finishes it', async () => {
   const rotate = ['rotate-certs', '--ca', '--no-pause', '--no-snapshot', '--yes']
   const killed = await ana.run(rotate, { killAfter: '"change-end".*"what":"restart' })
@@ -156,7 +187,12 @@ test('a new directory takes over with an address, a key and the passphrase, and 
   await expectDone(runIn('cem', ['plan', '--detailed-exitcode'], first))
   revoked = await tlsOf(ben, 'reports')
   await expectDone(runIn('cem', ['certs', 'revoke', 'reports'], first))
+  // The stored inventory is ben's, so the new state must have another one.
+  appendFileSync(join(home, 'cem/inventory.ts'), '// read by cem\n')
   await expectDone(runIn('cem', ['state', 'passphrase', '--new', 'env:NEW'], first, { env: { NEW: second } }))
+  const unpacked = mkdtempSync(join(home, 'age-'))
+  await unpackWithAge(Buffer.from(await hostOutput('node1', `base64 ${stateFile}`), 'base64'), second, unpacked)
+  expect(readFileSync(join(unpacked, 'inventory/inventory.ts'), 'utf8')).toContain('read by cem')
   expectCode(await ben.run('maintain'), 'passphrase-wrong')
   ben.env[variable] = second
   await expectDone(ben.run('up'))
@@ -212,6 +248,10 @@ test('after the loss of all hosts and controllers, one command restores the clus
   expect(await hostOutput('node4', 'etcdctl get kept --print-value-only')).toBe('yes\n')
   await expectSameState(next)
 })
+
+function addressesOf(nodes: readonly NodeName[]): Inventory['nodes'] {
+  return Object.fromEntries(nodes.map((name) => [name, { address: labHost(name).address }]))
+}
 
 function issue(site: Site, name: string): Promise<Run> {
   return runLocal(site, ['certs', 'issue', name])

@@ -8,7 +8,9 @@ import type { Session } from '../../../session/session.ts'
 import { newKey } from '../format/keyring.ts'
 import { generatedPassphrase, refuseWeak } from '../format/strength.ts'
 import { connected } from '../hosts/shelves.ts'
-import { fetchNewer, partsOf, vaultIn } from '../run/parts.ts'
+import { meaningOf, spellingOf, writtenInventory } from '../inventory.ts'
+import { confirmUndoing, otherInventory } from '../run/other-inventory.ts'
+import { appliedNow, fetchNewer, partsOf, vaultIn } from '../run/parts.ts'
 import { sourceOf } from '../takeover/session.ts'
 import { withStateLocked, withStateSession } from './session.ts'
 
@@ -35,20 +37,25 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
     refuseWeak(next, [cluster.name])
     // After an interrupted change, some hosts have the new passphrase already.
     const parts = partsOf(session, command, vaultIn(session, [next]))
-    const { replica } = parts
+    const { local, replica } = parts
     await fetchNewer(parts, emit)
+    // The stored inventory is code, which anyone with the old passphrase may have written. The new one vouches only for the local files.
+    const own = writtenInventory(cluster)
+    const other = otherInventory(local.position(), own)
+    if (other !== undefined) await confirmUndoing(session, local, other, own, true)
     const key = await newKey(next)
     const { id } = await withStateLocked(session, parts, async (hosts) => {
       await replica.refuseNewer()
-      const { base } = replica
-      if (base === undefined)
+      if (replica.base === undefined)
         throw refusedError({
           code: 'state-missing',
           message: 'no state is stored yet',
           next: 'store it: etcd-deploy up',
         })
       await replica.key()
-      return replica.store(hosts, base.inventory, key)
+      const state = await replica.store(hosts, appliedNow(own), key)
+      await local.update({ agreed: { meaning: meaningOf(own), spelling: spellingOf(own) } })
+      return state
     })
     const [changed, others] = [true, false].map((has) =>
       cluster.nodes.flatMap(({ name }) => ((replica.held.get(name) === id) === has ? [name] : [])),
@@ -67,8 +74,9 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
         message: 'the state there keeps the old passphrase until the next etcd-deploy up',
       })
     const source = cluster.state?.passphrase
-    const own = source === undefined || source.from === 'prompt' ? '' : `; put it into the ${secretText(source)}`
-    emit({ type: 'note', message: `the state has the new passphrase${own}; all other controllers need it too` })
+    const place = source === undefined || source.from === 'prompt' ? '' : `; put it into the ${secretText(source)}`
+    emit({ type: 'note', message: `the state has the new passphrase${place}; all other controllers need it too` })
+    emit({ type: 'note', message: `its inventory is now ${cluster.file}` })
     emit({
       type: 'note',
       message: 'earlier copies keep the old passphrase, and have the same CA: see docs/shared-state.md',

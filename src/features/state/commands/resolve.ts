@@ -5,8 +5,9 @@ import type { Session } from '../../../session/session.ts'
 import { countText } from '../../../ui/units.ts'
 import { newestRevision } from '../files.ts'
 import type { Opened } from '../format/stored.ts'
+import { isSameCluster } from '../history.ts'
 import { writtenInventory } from '../inventory.ts'
-import { author, reportFetched, type Parts } from '../run/parts.ts'
+import { appliedNow, reportFetched, type Parts } from '../run/parts.ts'
 import { forkLines } from '../sync/fork.ts'
 import { mergeBranches } from '../sync/merge.ts'
 import { withRevocations } from '../sync/revocations.ts'
@@ -67,20 +68,23 @@ export async function resolveFork(
     ...merged.droppedCas.map(
       (subject) => `The CA "${subject}" is dropped: if members trust it already, keep the other branch.`,
     ),
+    ...(kept.state && replica.base && !isSameCluster(kept.state, replica.base)
+      ? ['It may belong to another cluster with this name than the files of this controller.']
+      : []),
     ...(locked.length === 0
       ? []
-      : [`The state on ${locked.join(', ')} has another passphrase, and is replaced unread.`]),
-    ...(isLost ? ['Your passphrase becomes the new one.'] : []),
+      : [
+          `The state on ${locked.join(', ')} has another passphrase, and is replaced unread: its revocations are lost.`,
+          'If an administrator has changed the passphrase, this undoes that change, and everyone with the old one can open the state again.',
+        ]),
+    ...(key === undefined ? ['Your passphrase becomes the new one, and your inventory is stored with it.'] : []),
   ]
   if (!(await ask.confirm(`Keep ${kept.name}? ${effects.join(' ')}`, '--yes'))) throw notConfirmed()
   const draft = {
     key: key ?? (await parts.vault.newKey()),
     files: await withRevocations(session, merged, local.folder),
-    inventory: kept.state?.inventory ?? {
-      ...writtenInventory(cluster),
-      by: author(),
-      at: new Date().toISOString(),
-    },
+    // As in `state passphrase`, a new passphrase must not vouch for code that was stored with the old one.
+    inventory: (key && kept.state?.inventory) ?? appliedNow(writtenInventory(cluster)),
     replaces: [kept, ...others].flatMap(({ state }) => state ?? []),
   }
   const state = await replica.publish(hosts, draft)

@@ -16,10 +16,8 @@ export interface StateKey {
 /** `locked`: the file has another passphrase. `damaged`: it is no age file with a passphrase, or it was changed. */
 export type Unsealed = { plain: Buffer; key: StateKey } | 'locked' | 'damaged'
 
-/** The default of age: 256 MiB of memory for each guess. */
+/** The default of age: 256 MiB of memory for each guess. A higher one is refused, or a header could exhaust the controller. */
 const usualWorkFactor = 18
-/** A host must not be able to exhaust the memory of the controller with a header. */
-const highestWorkFactor = 20
 
 /** Wraps a new file key with the passphrase, as the scrypt recipient of age does. */
 export async function newKey(passphrase: Secret, workFactor = usualWorkFactor): Promise<StateKey> {
@@ -48,7 +46,7 @@ export async function seal(plain: Buffer, { fileKey, stanza }: StateKey): Promis
 
 /** Returns the content only after all of it is authenticated. `passphrases` is called only for a well-formed header. */
 export async function unseal(sealed: Buffer, passphrases: () => Promise<readonly Secret[]>): Promise<Unsealed> {
-  const stanza = await stanzaOf(sealed)
+  const stanza = stanzaOf(sealed)
   if (stanza === undefined) return 'damaged'
   for (const passphrase of await passphrases()) {
     const fileKey = await unwrap(stanza, passphrase)
@@ -66,21 +64,14 @@ export async function unseal(sealed: Buffer, passphrases: () => Promise<readonly
 const algorithm = 'chacha20-poly1305'
 const nonce = Buffer.alloc(12)
 
-/** Accepts only a passphrase: a file for a public key could be made by anyone. */
-async function stanzaOf(sealed: Buffer): Promise<Stanza | undefined> {
-  let stanzas: Stanza[] = []
-  const decrypter = new Decrypter()
-  decrypter.addIdentity({
-    unwrapFileKey(found: Stanza[]) {
-      stanzas = found
-      return null
-    },
-  })
-  await decrypter.decryptHeader(sealed).catch(() => {})
-  const [stanza] = stanzas
-  const workFactor = /^scrypt [\w+/]{22} ([1-9]\d?)$/.exec(stanza?.args.join(' ') ?? '')?.[1]
-  const isValid = stanzas.length === 1 && stanza?.body.length === 32 && Number(workFactor) <= highestWorkFactor
-  return isValid ? stanza : undefined
+const header =
+  /^age-encryption\.org\/v1\n-> scrypt ([A-Za-z\d+/]{22}) ([1-9]\d?)\n([A-Za-z\d+/]{43})\n--- [A-Za-z\d+/]{43}\n/
+
+/** Accepts only a passphrase: a file for a public key could be made by anyone. The library would read a header of any length. */
+function stanzaOf(sealed: Buffer): Stanza | undefined {
+  const [, salt = '', workFactor = '', body] = header.exec(sealed.toString('latin1', 0, 200)) ?? []
+  if (body === undefined || Number(workFactor) > usualWorkFactor) return undefined
+  return new Stanza(['scrypt', salt, workFactor], Buffer.from(body, 'base64'))
 }
 
 async function unwrap(
@@ -102,7 +93,7 @@ const derived = new Map<string, Promise<Buffer>>()
 function derive(passphrase: Secret, salt: Buffer, workFactor: number): Promise<Buffer> {
   const name = `${workFactor} ${salt.toString('hex')} ${passphrase.reveal()}`
   const labelled = Buffer.concat([Buffer.from('age-encryption.org/v1/scrypt'), salt])
-  const options = { N: 2 ** workFactor, r: 8, p: 1, maxmem: 2 ** (highestWorkFactor + 11) }
+  const options = { N: 2 ** workFactor, r: 8, p: 1, maxmem: 2 ** (usualWorkFactor + 11) }
   const key =
     derived.get(name) ??
     new Promise<Buffer>((resolve, reject) => {

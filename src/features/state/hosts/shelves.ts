@@ -5,10 +5,8 @@ import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import { scriptFailure } from '../../../engine/script-failure.ts'
 import type { Connection, Fence, RunOptions, Script } from '../../../host/host.ts'
+import { largestState } from '../files.ts'
 import type { Holdings, Shelves } from '../sync/survey.ts'
-
-/** Far above any real state. A longer file is cut off, and then counts as damaged. */
-export const largestState = 64 * 2 ** 20
 
 export interface Reach {
   connections: ReadonlyMap<string, Connection>
@@ -42,15 +40,28 @@ export class HostShelves implements Shelves {
     return new Map(settled.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : [])))
   }
 
+  /** Each chunk extends the deadline of a command. So the size and the whole time have limits here, or a host could send for ever. */
   async download(host: string): Promise<Buffer> {
+    const what = 'fetch the shared state'
+    const limit = new AbortController()
+    const end = (answered: string): void =>
+      limit.abort(new DeployError({ message: `could not ${what}`, host, answered, next: `check ${this.#path} there` }))
     const chunks: Buffer[] = []
     let size = 0
     const stdoutTo = (chunk: Uint8Array): void => {
       size += chunk.length
       if (size <= largestState) chunks.push(Buffer.from(chunk))
+      else end('the host has sent more than was asked for')
     }
+    const timer = setTimeout(() => end('the host sends too slowly'), 5 * this.#reach.timeoutMs(host))
     const script = { text: 'head -c "$2" -- "$1"', args: [this.#path, String(largestState)] }
-    await this.run(host, 'fetch the shared state', script, { stdoutTo })
+    const signal = AbortSignal.any([this.#reach.signal, limit.signal])
+    try {
+      await this.run(host, what, script, { stdoutTo, signal })
+    } finally {
+      clearTimeout(timer)
+      limit.signal.throwIfAborted()
+    }
     return Buffer.concat(chunks)
   }
 
@@ -74,9 +85,9 @@ export class HostShelves implements Shelves {
   }
 }
 
-/** Reads the output of the probe. */
+/** Reads the output of the probe. An answer that is no checksum matches no state, so the file is downloaded. */
 export function idIn(stdout: string): string | undefined {
-  return /^\S+/.exec(stdout)?.[0]
+  return stdout === '' ? undefined : (/^[\da-f]{64}(?!\S)/.exec(stdout)?.[0] ?? 'unreadable')
 }
 
 export function connected(connections: Reach['connections']): string[] {

@@ -9,10 +9,10 @@ import { withLocks } from '../../../session/with-locks.ts'
 import { digestsOf, newestRevision, type Digests } from '../files.ts'
 import type { Entry } from '../history.ts'
 import { connected, idIn } from '../hosts/shelves.ts'
-import { meaningOf, spellingOf, writtenInventory, type AppliedInventory, type WrittenInventory } from '../inventory.ts'
+import { meaningOf, spellingOf, writtenInventory, type WrittenInventory } from '../inventory.ts'
 import { stateChanged } from '../sync/replica.ts'
 import { confirmUndoing, otherInventory } from './other-inventory.ts'
-import { author, type Parts } from './parts.ts'
+import { appliedNow, type Parts } from './parts.ts'
 
 /** These bring a cluster back, so no problem of the shared state stops them. Their changes stay local then. */
 const rescues: ReadonlySet<string> = new Set(['recover', 'snapshot restore', 'start'])
@@ -211,7 +211,7 @@ export class Keeper implements Sharing, LockKeeper {
 
   async #store(hosts: readonly string[]): Promise<void> {
     const { local, replica } = this.#parts
-    const own: AppliedInventory = { ...this.#inventory, by: author(), at: new Date().toISOString() }
+    const own = appliedNow(this.#inventory)
     const inventory = (this.#recordsInventory() ? undefined : replica.base?.inventory) ?? own
     const state = await replica.store(hosts, inventory)
     this.#stored = state

@@ -11,6 +11,7 @@ import type { FetchingSession } from '../../../session/sharing.ts'
 import { vaultOf, type Vault } from '../format/vault.ts'
 import { entryText } from '../history.ts'
 import { HostShelves } from '../hosts/shelves.ts'
+import type { AppliedInventory, WrittenInventory } from '../inventory.ts'
 import { LocalCopy } from '../local/copy.ts'
 import { Replica, type Fetched } from '../sync/replica.ts'
 
@@ -59,7 +60,11 @@ export function lendPassphrase(passphrase: Passphrase): void {
   lent = passphrase
 }
 
-export function author(): string {
+export function appliedNow(inventory: WrittenInventory): AppliedInventory {
+  return { ...inventory, by: author(), at: new Date().toISOString() }
+}
+
+function author(): string {
   return `${administrator()}@${hostname()}`
 }
 

@@ -32,7 +32,7 @@ export function forkLines(branches: readonly Branch[], held: Holdings): string[]
   const isCommon = (id: string): boolean => branches.every(({ state }) => state !== undefined && includes(state, id))
   const common = entriesOf(branches[0]?.state).findLast(({ id }) => isCommon(id))
   return [
-    common === undefined ? 'no state in common' : `in common: ${entryText(common)}`,
+    common === undefined ? noneInCommon : `in common: ${entryText(common)}`,
     ...branches.flatMap(({ name, state, hasUnstored }) => {
       const own = entriesOf(state).filter(({ id }) => !isCommon(id))
       const hosts = hostsHolding(held, (id) => own.some((entry) => entry.id === id))
@@ -48,6 +48,7 @@ export function forkLines(branches: readonly Branch[], held: Holdings): string[]
 }
 
 const shown = 6
+const noneInCommon = 'no state in common: they may belong to different clusters with this name'
 
 function entriesOf(state: Lineage | undefined): Lineage['history'] {
   return state === undefined ? [] : [...state.history, state]

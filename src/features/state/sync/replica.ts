@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 
 import { DeployError, refusedError } from '../../../base/errors.ts'
@@ -145,7 +146,8 @@ export class Replica {
   async publish(hosts: readonly string[], { files, inventory, key, replaces }: Draft): Promise<Opened> {
     const { cluster, local, vault, author } = this.#options
     const { attempts = [] } = local.position()
-    const lineage = { parent: replaces[0]?.id ?? null, ...successorOf([...replaces, ...attempts]) }
+    const identity = replaces[0]?.identity ?? randomBytes(16).toString('hex')
+    const lineage = { identity, parent: replaces[0]?.id ?? null, ...successorOf([...replaces, ...attempts]) }
     const state = await vault.seal(
       { cluster, ...author, at: new Date().toISOString(), ...lineage, inventory },
       files,
@@ -190,6 +192,8 @@ export class Replica {
     refuseLocked(found, this.held, size)
     for (const host of found.locked) warn(host, 'its copy of the shared state has another passphrase, and is ignored')
     for (const host of found.damaged) warn(host, 'its copy of the shared state is damaged or forged, and is ignored')
+    for (const host of found.foreign)
+      warn(host, 'its shared state is of another cluster with this name, and is ignored')
     return found.opened
   }
 

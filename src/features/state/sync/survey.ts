@@ -2,7 +2,7 @@ import { DeployError, exitCode } from '../../../base/errors.ts'
 import { digestOf } from '../files.ts'
 import type { Opened } from '../format/stored.ts'
 import type { Vault } from '../format/vault.ts'
-import { includes, type Lineage } from '../history.ts'
+import { includes, isSameCluster, type Lineage } from '../history.ts'
 
 /** The ID of the state on each host that has answered. Undefined if it has none. */
 export type Holdings = Map<string, string | undefined>
@@ -24,19 +24,23 @@ export interface Survey {
   opened: Opened[]
   /** Hosts whose file has another passphrase. */
   locked: string[]
-  /** Hosts whose file is not a state of this cluster. */
+  /** Hosts whose file is no state, or has the name of another cluster. */
   damaged: string[]
+  /** Hosts with the state of another cluster of this name than most hosts. Those states are not in `opened`. */
+  foreign: string[]
 }
 
 export interface Surveying {
   cluster: string
+  /** The number of nodes. */
+  size: number
   shelves: Pick<Shelves, 'download'>
   vault: Pick<Vault, 'open'>
 }
 
 /** Downloads and opens each state that is not among `known` and their ancestors. Corrects `held` if a host has got another one meanwhile. */
 export async function survey(
-  { cluster, shelves, vault }: Surveying,
+  { cluster, size, shelves, vault }: Surveying,
   held: Holdings,
   known: readonly Lineage[],
 ): Promise<Survey> {
@@ -56,7 +60,20 @@ export async function survey(
   }
   const hostsWith = (verdict: 'locked' | 'damaged'): string[] =>
     hostsHolding(held, (id) => !isKnown(id) && unreadable.get(id) === verdict)
-  return { opened, locked: hostsWith('locked'), damaged: hostsWith('damaged') }
+  const all = [...known, ...opened]
+  const holdersOf = (states: readonly Lineage[]): string[] =>
+    hostsHolding(held, (id) => id !== undefined && states.some((state) => includes(state, id)))
+  // Without a majority, nothing is ignored, and the states of two clusters are a fork.
+  const own =
+    all
+      .map((one) => all.filter((other) => isSameCluster(one, other)))
+      .find((each) => holdersOf(each).length > size / 2) ?? all
+  return {
+    opened: opened.filter((state) => own.includes(state)),
+    locked: hostsWith('locked'),
+    damaged: hostsWith('damaged'),
+    foreign: holdersOf(opened).filter((host) => !holdersOf(own).includes(host)),
+  }
 }
 
 /** A file with another passphrase may be the newest state. It is ignored only if most of the `size` hosts have a state that opens. */

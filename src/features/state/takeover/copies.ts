@@ -2,36 +2,43 @@ import { readFileSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 
 import { DeployError, exitCode, refusedError, usageError } from '../../../base/errors.ts'
+import { nameProblem } from '../../../inventory/names.ts'
 import { confirmedOr } from '../../../session/confirm.ts'
+import { cleanLine } from '../../../ui/text.ts'
 import { copiesIn } from '../../backups/api.ts'
-import { digestOf } from '../files.ts'
+import { digestOf, largestState } from '../files.ts'
 import type { Opened } from '../format/stored.ts'
-import { entryText, headsOf, includes } from '../history.ts'
-import { largestState } from '../hosts/shelves.ts'
+import type { Vault } from '../format/vault.ts'
+import { entryText, headsOf, isSameCluster } from '../history.ts'
 import type { Takeover } from './session.ts'
 
-/** Hosts copy their state at about the same time, so the newest one is among the last copies. */
-const copiesToOpen = 20
+interface Copy {
+  path: string
+  /** The cluster and the time in the name of the file. Root on a host can choose both. */
+  of: string
+  time: string
+}
+
+/** Each file that does not open can cost a second of scrypt. */
+const mostFailures = 20
 
 /** Returns the newest state among the off-site copies in a directory. */
 export async function newestCopy(
   { options, vault, ask, emit }: Pick<Takeover, 'options' | 'vault' | 'ask' | 'emit'>,
   folder: string,
 ): Promise<Opened> {
-  const opened: Opened[] = []
-  const skipped = new Map<string, { path: string; why: string }>()
-  for (const path of statesIn(folder, options.cluster).slice(0, copiesToOpen)) {
-    const sealed = statSync(path).size > largestState ? Buffer.alloc(0) : readFileSync(path)
-    const id = digestOf(sealed)
-    if (skipped.has(id) || opened.some((state) => includes(state, id))) continue
-    const state = await vault.open(sealed)
-    if (typeof state !== 'string') opened.push(state)
-    // Copies from before a change of the passphrase do not matter.
-    else if (opened.length === 0) skipped.set(id, { path, why: state === 'locked' ? otherPassphrase : 'is damaged' })
-  }
-  const [newest, ...others] = headsOf(opened)
-  const unread = [...skipped].flatMap(([id, each]) => (newest !== undefined && includes(newest, id) ? [] : [each]))
-  const answered = unread.map(({ path, why }) => `${basename(path)} ${why}`).join('\n')
+  const { opened, skipped } = await openCopies(statesIn(folder, options.cluster), vault)
+  // Serials compare only within one cluster.
+  const heads = headsOf(opened)
+  const [last] = heads.toSorted((one, other) => other.at.localeCompare(one.at))
+  const [newest, ...others] = heads.filter((state) => last !== undefined && isSameCluster(state, last))
+  const foreign = heads.filter((state) => state !== newest && !others.includes(state))
+  // Copies from before a change of the passphrase do not matter.
+  const unread = skipped.filter(({ time, isFirst }) => isFirst || newest === undefined || time > newest.at)
+  const answered = unread
+    .slice(0, mostFailures)
+    .map(({ path, why }) => `${cleanLine(basename(path))} ${why}`)
+    .join('\n')
   if (newest === undefined)
     throw new DeployError({
       code: unread.some(({ why }) => why === otherPassphrase) ? 'passphrase-wrong' : 'state-missing',
@@ -50,6 +57,17 @@ export async function newestCopy(
     await confirmedOr(ask, { question: `${answered}\nUse ${entryText(newest)} instead?`, flag: '--yes' }, refusal)
     emit({ type: 'warning', message })
   }
+  if (foreign.length > 0) {
+    const message = `the copies are of several clusters with the name ${newest.cluster}; the last one has ${entryText(newest)}`
+    const earlier = foreign.map((state) => `an earlier cluster has ${entryText(state)}`).join('\n')
+    const next = ['to use the last one, add --yes', 'for another, put only its copies into a directory']
+    await confirmedOr(
+      ask,
+      { question: `${earlier}\n${message}. Use it, and run its inventory?`, flag: '--yes' },
+      refusedError({ code: 'state-foreign', message, answered: earlier, next }),
+    )
+    emit({ type: 'warning', code: 'state-foreign', message })
+  }
   for (const other of others)
     emit({
       type: 'warning',
@@ -60,13 +78,41 @@ export async function newestCopy(
 
 const otherPassphrase = 'has another passphrase'
 
+/** `isFirst`: no copy with a later name has opened. */
+type Skipped = Copy & { why: string; isFirst: boolean }
+
+/** Reads all copies, because one host could give many old ones the latest names. Opens only those that no opened state has replaced. */
+async function openCopies(copies: readonly Copy[], vault: Vault): Promise<{ opened: Opened[]; skipped: Skipped[] }> {
+  const opened: Opened[] = []
+  const known = new Set<string>()
+  const skipped = new Map<string, Skipped>()
+  for (const copy of copies) {
+    const stats = statSync(copy.path, { throwIfNoEntry: false })
+    const sealed = stats?.isFile() === true && stats.size <= largestState ? readFileSync(copy.path) : Buffer.alloc(0)
+    const id = digestOf(sealed)
+    if (known.has(id) || skipped.has(id)) continue
+    const state = skipped.size < mostFailures ? await vault.open(sealed) : 'untried'
+    if (typeof state !== 'string' && state.cluster === copy.of) {
+      opened.push(state)
+      for (const each of [state, ...state.history]) known.add(each.id)
+    } else {
+      const why = typeof state === 'string' ? reasons[state] : `is of the cluster ${state.cluster}`
+      skipped.set(id, { ...copy, why, isFirst: opened.length === 0 })
+    }
+  }
+  return { opened, skipped: [...skipped].flatMap(([id, each]) => (known.has(id) ? [] : [each])) }
+}
+
+const reasons = { locked: otherPassphrase, damaged: 'is damaged', untried: 'was not tried, after so many failures' }
+
 /** The backup job names them `CLUSTER-TIME-NODE.state.age`. Returns the newest first. */
-function statesIn(folder: string, cluster: string | undefined): string[] {
+function statesIn(folder: string, cluster: string | undefined): Copy[] {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw usageError(`${folder} is not a directory`, 'name the directory with the off-site copies')
   const copies = (copiesIn(folder)?.files ?? []).flatMap((path) => {
     const [, of, time] = /^([^.].*)-(\d{4}-\d\d-\d\dT[\d-]{8}Z)-.+\.state\.age$/.exec(basename(path)) ?? []
-    return of === undefined || time === undefined ? [] : [{ path, of, time }]
+    if (of === undefined || time === undefined || nameProblem(of) !== undefined) return []
+    return [{ path, of, time: time.replace(/-(\d\d)-(\d\d)Z$/, ':$1:$2Z') }]
   })
   if (copies.length === 0)
     throw new DeployError({
@@ -80,9 +126,9 @@ function statesIn(folder: string, cluster: string | undefined): string[] {
     })
   const clusters = [...new Set(copies.map(({ of }) => of))]
   if (cluster === undefined ? clusters.length > 1 : !clusters.includes(cluster))
-    throw usageError(`${folder} has the states of: ${clusters.join(', ')}`, 'choose one with --cluster NAME')
-  return copies
-    .filter(({ of }) => of === (cluster ?? of))
-    .toSorted((one, other) => other.time.localeCompare(one.time))
-    .map(({ path }) => path)
+    throw usageError(
+      `${folder} has the states of: ${clusters.slice(0, 20).join(', ')}`,
+      'choose one with --cluster NAME',
+    )
+  return copies.filter(({ of }) => of === (cluster ?? of)).toSorted((one, other) => other.time.localeCompare(one.time))
 }

@@ -1,15 +1,17 @@
 import { basename, resolve } from 'node:path'
 
 import { DeployError, refusedError, usageError } from '../../../base/errors.ts'
-import { sharedStatePath, sharedStatePattern } from '../../../etcd/shared-state-path.ts'
+import { layoutOf } from '../../../etcd/layout.ts'
+import { sharedStatePath, sharedStatePattern, sharedStatesIn } from '../../../etcd/shared-state-path.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { parseJump } from '../../../inventory/jump-text.ts'
 import { examineInventory } from '../../../inventory/resolve.ts'
 import { commandTimeout } from '../../../inventory/timeouts.ts'
+import { readFormed } from '../../../observe/parse/files.ts'
 import { closeAll, connectToAll } from '../../../session/connect.ts'
 import { answersOf, type Raw } from '../../../session/inventory/answers.ts'
 import type { Opened } from '../format/stored.ts'
-import { headsOf } from '../history.ts'
+import { entryText, headsOf, isSameCluster } from '../history.ts'
 import { HostShelves } from '../hosts/shelves.ts'
 import { refuseLocked, survey, wrongPassphrase, type Holdings } from '../sync/survey.ts'
 import { resolved } from './resolved.ts'
@@ -21,6 +23,8 @@ export interface Found {
   /** Of the hosts in the inventory of the newest one. */
   held: Holdings
   nodes: string[]
+  /** The ID of the etcd cluster whose member the first host has, if it has one. */
+  clusterId: string | undefined
 }
 
 /** Reads the state on one host, and then on all hosts of its inventory, until none has a newer one. Runs no code from any of them. */
@@ -28,7 +32,7 @@ export async function findStates(takeover: Takeover, address: string, sudo: stri
   const { host, port } = parseJump(address)
   const login = await loginOf(takeover, address, sudo)
   const only = { cluster: 'found', version: '3.6.17', nodes: { host: { address: host } } }
-  const first = await firstState(
+  const { first, clusterId } = await firstState(
     takeover,
     host,
     resolved({ ...only, ssh: { ...login, ...(port && { port }) } }, place()),
@@ -37,16 +41,21 @@ export async function findStates(takeover: Takeover, address: string, sudo: stri
   for (let newest = first; ;) {
     const cluster = resolved(withLogin(newest.inventory.value, login), place())
     const { opened, held } = await statesOn(takeover, cluster, all)
+    refuseForeign(host, first, opened)
     all = [...all, ...opened]
     const [head = newest] = headsOf(all)
     const nodes = cluster.nodes.map(({ name }) => name)
     if (head === newest || hostsText(head) === hostsText(newest))
-      return { states: [head, ...all.filter((each) => each !== head)], held, nodes }
+      return { states: [head, ...all.filter((each) => each !== head)], held, nodes, clusterId }
     newest = head
   }
 }
 
-async function firstState(takeover: Takeover, address: string, stand: Cluster): Promise<Opened> {
+async function firstState(
+  takeover: Takeover,
+  address: string,
+  stand: Cluster,
+): Promise<{ first: Opened; clusterId: string | undefined }> {
   const { options, vault, signal } = takeover
   const nodes = stand.nodes.map((node) => ({ ...node, name: address }))
   const connections = await connectToAll({ ...stand, nodes }, undefined, takeover)
@@ -54,7 +63,7 @@ async function firstState(takeover: Takeover, address: string, stand: Cluster): 
     const shelvesFor = (path: string): HostShelves =>
       new HostShelves({ connections, signal, timeoutMs: commandTimeout(stand) }, path)
     const list = { text: `for file in ${sharedStatePattern}; do [ ! -f "$file" ] || echo "$file"; done` }
-    const paths = (await shelvesFor('').run(address, 'look for a shared state', list)).split('\n').filter(Boolean)
+    const paths = sharedStatesIn(await shelvesFor('').run(address, 'look for a shared state', list))
     const [path, other] = paths.filter((each) => [undefined, basename(each, '.age')].includes(options.cluster))
     const names = paths.map((each) => basename(each, '.age')).join(', ')
     if (path === undefined && paths.length === 0)
@@ -72,7 +81,12 @@ async function firstState(takeover: Takeover, address: string, stand: Cluster): 
       throw usageError(`${address} has the shared state of: ${names}`, 'choose one with --cluster NAME')
     const state = await vault.open(await shelvesFor(path).download(address))
     if (state === 'locked') throw wrongPassphrase(`on ${address}`)
-    if (state !== 'damaged' && state.cluster === basename(path, '.age')) return state
+    if (state !== 'damaged' && state.cluster === basename(path, '.age')) {
+      const marker = layoutOf(resolved(state.inventory.value, place())).formed
+      const read = { text: '[ ! -f "$1" ] || head -c 65536 -- "$1"', args: [marker] }
+      const { clusterId } = readFormed(await shelvesFor('').run(address, 'read the ID of its cluster', read))
+      return { first: state, clusterId: /^[\da-f]{1,16}$/.test(clusterId) ? clusterId : undefined }
+    }
     throw refusedError({
       message: 'the shared state on this host is damaged or forged',
       host: address,
@@ -81,6 +95,19 @@ async function firstState(takeover: Takeover, address: string, stand: Cluster): 
   } finally {
     closeAll(connections)
   }
+}
+
+/** The first host may show the state of an earlier cluster with the same name and passphrase, whose inventory must not run. */
+function refuseForeign(host: string, first: Opened, others: readonly Opened[]): void {
+  const other = others.find((state) => !isSameCluster(state, first))
+  if (other === undefined) return
+  throw refusedError({
+    code: 'state-foreign',
+    message: `this host and others have the states of different clusters with the name ${first.cluster}`,
+    host,
+    answered: `this host: ${entryText(first)}\nanother host: ${entryText(other)}`,
+    next: 'fetch it from another host of the cluster, when most hosts are reachable',
+  })
 }
 
 async function statesOn(
@@ -96,14 +123,15 @@ async function statesOn(
       sharedStatePath(cluster),
     )
     const held = await shelves.readIds()
-    const found = await survey({ cluster: cluster.name, shelves, vault }, held, known)
+    const found = await survey({ cluster: cluster.name, size: cluster.nodes.length, shelves, vault }, held, known)
     refuseLocked(found, held, cluster.nodes.length)
     for (const [host, each] of connections) {
       const why = each.kind === 'unreachable' ? `: ${each.error.message}` : ''
       if (!held.has(host)) emit({ type: 'warning', host, message: `could not read its shared state${why}` })
     }
-    for (const host of [...found.locked, ...found.damaged]) {
-      emit({ type: 'warning', host, message: 'its copy of the shared state does not open, and is ignored' })
+    for (const host of [...found.locked, ...found.damaged, ...found.foreign]) {
+      const fault = found.foreign.includes(host) ? 'is of another cluster with this name' : 'does not open'
+      emit({ type: 'warning', host, message: `its copy of the shared state ${fault}, and is ignored` })
       held.delete(host)
     }
     return { opened: found.opened, held }

@@ -1,17 +1,19 @@
 import { existsSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 
-import { usageError } from '../../../base/errors.ts'
+import { refusedError, usageError } from '../../../base/errors.ts'
 import { pathText } from '../../../inventory/describe.ts'
 import { secretText } from '../../../inventory/explain/entry.ts'
 import type { Cluster, SecretSource } from '../../../inventory/model.ts'
 import { examineInventory } from '../../../inventory/resolve.ts'
 import { loadCluster } from '../../../session/load-cluster.ts'
 import type { Opened } from '../format/stored.ts'
-import { entryText } from '../history.ts'
+import { entryText, isSameCluster } from '../history.ts'
 import { meaningOf, spellingOf, writtenInventory } from '../inventory.ts'
+import { LocalCopy } from '../local/copy.ts'
 import { partsOf, reportFetched } from '../run/parts.ts'
 import type { Holdings } from '../sync/survey.ts'
+import { resolved } from './resolved.ts'
 import type { Takeover } from './session.ts'
 import { writeInventory, type Wishes } from './write-inventory.ts'
 
@@ -24,6 +26,7 @@ export async function settle(
 ): Promise<Cluster> {
   const { emit, reveal, vault, command } = takeover
   const [newest] = states
+  refuseOtherCluster(newest)
   const { file, isNew } = await writeInventory(newest.inventory, wishes, emit)
   const { cluster, state } = await loadCluster(file, reveal, { connects: false })
   if (cluster.name !== newest.cluster)
@@ -72,6 +75,19 @@ export function needsOf(cluster: Cluster): string[] {
     .filter((path) => !existsSync(path))
     .map((path) => `tls.signer: ${path}`)
   return [...new Set([...secrets, ...keys, ...programs, ...ofSigner])].map((line) => `  ${line}`)
+}
+
+/** A directory may have lost its inventory, but not its `pki/`, which knows the cluster. */
+function refuseOtherCluster(state: Opened): void {
+  const cluster = resolved(state.inventory.value, resolve(state.inventory.main))
+  const { base } = new LocalCopy(cluster, '').position()
+  if (base === undefined || isSameCluster(base, state)) return
+  throw refusedError({
+    code: 'state-foreign',
+    message: `${cluster.pki.dir} belongs to another cluster with the name ${cluster.name} than the state that was found`,
+    answered: `here: ${entryText(base)}\nfound: ${entryText(state)}`,
+    next: 'if the state that was found is the right one, use an empty directory',
+  })
 }
 
 function sourcesIn(value: unknown): SecretSource[] {

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DeployError } from '../../../../src/base/errors.ts'
 import { Secret } from '../../../../src/base/secret.ts'
@@ -60,12 +61,14 @@ export class Controller {
   readonly state: StoredState
   readonly local: LocalCopy
   readonly warnings: string[] = []
+  readonly questions: string[] = []
   vault = quickVault()
   downloads = 0
   readonly #disks: Disks
 
   constructor(disks: Disks) {
     this.cluster = resolved(value, join(temporaryFolder(), 'inventory.json'))
+    writeFileSync(this.cluster.file, JSON.stringify(value, undefined, 2))
     this.state = openState(this.cluster)
     this.local = new LocalCopy(this.cluster, this.state.recordPath)
     this.#disks = disks
@@ -119,7 +122,7 @@ export class Controller {
   }
 
   resolve(keep: string): Promise<boolean> {
-    const ask = { confirm: async () => true } as never
+    const ask = { confirm: async (question: string) => this.questions.push(question) > 0 } as never
     const session = { cluster: this.cluster, state: this.state, ask, emit: () => {}, changed: new Set<string>() }
     return resolveFork(session, { local: this.local, vault: this.vault, replica: this.connect() }, hostNames, keep)
   }

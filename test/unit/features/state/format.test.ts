@@ -49,7 +49,7 @@ test('a state has no key in plain text, and no file outside its directories', as
   expect(String(state.files.get('pki/1/ca.key'))).toContain('PRIVATE KEY')
   expect(state.sealed.toString('latin1')).not.toMatch(/PRIVATE KEY|prod|laptop/)
   const outside = { ...state, inventory: { ...inventory, sources: { '../../.profile': '' } } }
-  expect(await ana.vault.open((await ana.vault.seal(outside, state.files, state.key)).sealed)).toBe('damaged')
+  await expect(ana.vault.seal(outside, state.files, state.key)).rejects.toMatchObject({ code: 'state-not-stored' })
 })
 
 test('guessable passphrases are refused, and generated ones are not', { timeout: 60_000 }, () => {

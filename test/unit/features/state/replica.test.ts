@@ -90,7 +90,8 @@ describe('a file that does not open', () => {
     const { ana, disks } = await twoControllers()
     const state = await ana.change(() => ana.issue('app'))
     disks.set('node1', state.sealed.subarray(0, -1))
-    disks.set('node2', (await ana.vault.seal({ ...state, cluster: 'test', serial: 9 }, state.files, state.key)).sealed)
+    const other = { cluster: 'test', serial: 9, inventory: { ...inventory, value: { cluster: 'test' } } }
+    disks.set('node2', (await ana.vault.seal({ ...state, ...other }, state.files, state.key)).sealed)
     expect(await ana.fetch()).toBeUndefined()
     expect(ana.warnings).toEqual([expect.stringMatching(/^node1: .*forged/), expect.stringMatching(/^node2: .*forged/)])
   })
@@ -160,12 +161,12 @@ test('a fork shows both histories, and resolve keeps the certificates and revoca
 
 test('a state that is older than the whole history counts as an ancestor', () => {
   const about = { by: '', at: '', command: '' }
-  const first: Lineage = { ...about, id: 'first', serial: 1, history: [] }
+  const first: Lineage = { ...about, id: 'first', identity: 'one', serial: 1, history: [] }
   const history = Array.from({ length: longestHistory }, (_, index) => ({
     ...about,
     id: String(index),
     serial: index + 2,
   }))
-  const last = { ...about, id: 'last', ...successorOf([first, ...history]) }
+  const last = { ...about, id: 'last', identity: 'one', ...successorOf([first, ...history]) }
   expect([last.history.length, headsOf([first, last])]).toEqual([longestHistory, [last]])
 })

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { meaningOf } from '../../../../src/features/state/inventory.ts'
 import { offeredState } from '../../../../src/session/inventory/offer-state.ts'
 import { newestCopy } from '../../../../src/features/state/takeover/copies.ts'
@@ -110,6 +110,8 @@ export default { cluster: 'prod', version, nodes: ${nodes}, ssh: { user: 'ana' }
 })
 
 test('among off-site copies the highest serial wins, and a newer copy that does not open needs a yes', async () => {
+  vi.setSystemTime('2026-11-21T05:00:00Z')
+  onTestFinished(() => void vi.useRealTimers())
   const { ana } = await twoControllers()
   const older = await ana.change(() => ana.issue('one'))
   const newer = await ana.change(() => ana.issue('two'))
