@@ -3,6 +3,8 @@ import { quoted } from './address.ts'
 /** The name of etcd's own user and role, which may do everything. */
 export const root = 'root'
 
+export const defaultTokenTtl = '1h'
+
 export const accesses = ['read', 'write', 'readWrite'] as const
 
 /** Checks the name of a user or role. It may be any common name of a certificate, such as `system:apiserver`. */

@@ -26,6 +26,9 @@ export function authWarnings(inventory: Partly<Inventory>): string[] {
       ([name]) =>
         `${pathText(['auth', 'users', name])} cannot log in: it has no password, and ${whyNoCertificateLogin(inventory)}`,
     ),
+    ...(auth.tokenTtl !== undefined && hasOwnTokens(inventory)
+      ? ['auth.tokenTtl has no effect with auth-token in settings, or with etcd 3.3']
+      : []),
     ...memberLoginWarnings(inventory),
     ...prefixWarnings(auth),
   ]
@@ -41,6 +44,11 @@ function memberLoginWarnings(inventory: Partly<Inventory>): string[] {
       (name) =>
         `auth: every client can act as the user ${name} at the JSON gateway, because a member's certificate has this common name: rename one of them`,
     )
+}
+
+function hasOwnTokens({ version, settings, nodes = {} }: Partly<Inventory>): boolean {
+  const all = [settings, ...Object.values(nodes).map((node) => node?.settings)]
+  return /^v?3\.3\./.test(version ?? '') || all.some((each) => each?.['auth-token'] !== undefined)
 }
 
 function logsInByCertificate({ tls }: Partly<Inventory>): boolean {

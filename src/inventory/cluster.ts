@@ -224,11 +224,12 @@ function backupOf(
   }
 }
 
-function authOf({ root, roles = {}, users = {} }: AuthOptions, clusterName: string, at: Surroundings): Auth {
+function authOf({ root, roles = {}, users = {}, tokenTtl }: AuthOptions, clusterName: string, at: Surroundings): Auth {
   const label = (user: string): string => `password of etcd's user ${user} in ${clusterName}`
   const rootPassword = secretSource(root?.password, label('root'), at)
   return {
     ...(rootPassword && { root: { password: rootPassword } }),
+    ...(tokenTtl !== undefined && { tokenTtl }),
     roles: Object.fromEntries(
       Object.entries(roles).map(([name, role]) => [name, { read: [], write: [], readWrite: [], ...role }]),
     ),

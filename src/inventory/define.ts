@@ -46,6 +46,8 @@ export interface AuthOptions {
   roles?: Record<string, RoleOptions>
   /** The users, by their names in etcd. */
   users?: Record<string, UserOptions>
+  /** How long the token of a login with a password is valid: `'15m'`, `'12h'`, `'7d'`. Default: `'1h'`. */
+  tokenTtl?: string
 }
 
 export interface RoleOptions {

@@ -92,6 +92,7 @@ const examples: Partial<Record<string, string>> = {
   'dropIn.*': "'CPUWeight=500'",
   auth: "{ roles: { app: { readWrite: ['/app/'] } }, users: { app: { roles: ['app'] } } }",
   'auth.root': "{ password: { env: 'ETCD_ROOT_PASSWORD' } }",
+  'auth.tokenTtl': "'12h'",
   'auth.roles': "{ app: { readWrite: ['/app/'] } }",
   'auth.users': "{ apiserver: { roles: ['root'] } }",
   roles: "['root']",

@@ -34,6 +34,8 @@ export interface Auth {
   root?: { password: SecretSource }
   roles: Readonly<Record<string, Required<RoleOptions>>>
   users: Readonly<Record<string, AuthUser>>
+  /** Absent for the default, as in the applied inventories of earlier releases. */
+  tokenTtl?: string
 }
 
 export interface AuthUser {

@@ -299,7 +299,12 @@ const keys = z.array(
   ),
 )
 const authName = text(authNameProblem)
+const tokenTtl = text((value) => {
+  const seconds = intervalS(value) ?? 0
+  return seconds >= 60 && seconds <= 365 * 86_400 ? undefined : `${quoted(value)} is not a time between '1m' and '365d'`
+})
 const auth = z.strictObject({
+  tokenTtl: tokenTtl.exactOptional(),
   root: z.strictObject({ password: secret }).exactOptional(),
   roles: z
     .record(

@@ -8,6 +8,7 @@ import type { Session } from '../../session/session.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
 import { declaredClients, warnOfLockedOut } from './switch/locked-out.ts'
 import { tokenAdditions } from './tokens/token-key.ts'
+import { warnOfOldTokens } from './tokens/warnings.ts'
 import { applyUsers } from './users/apply.ts'
 import { changesOf } from './users/changes.ts'
 import { compare, nothingFound, refuseUnusable, type Comparison } from './users/compare.ts'
@@ -53,6 +54,8 @@ async function plan(
   warnOfPasswords(session, comparison.unusable)
   if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(cluster), found)
   else warnOfOff(session, options)
+  const changed = comparison.differences.filter(({ kind }) => kind === 'password')
+  warnOfOldTokens(session, options, { observed, found }, changed)
   const differences = [...comparison.differences.map(withConsent), ...(turnsOn ? [turnOn] : [])]
   return differences.length === 0 ? [] : [changesOf(cluster, node, differences, found)]
 }
@@ -69,7 +72,7 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   if (turnsOn) refuseUnusable(unusable)
   const { allowed, refusals } = await askForConsent(auth, session, comparison)
   if (allowed.length > 0 || turnsOn)
-    await applyUsers(session, options, node, { auth, passwords: comparison.passwords, allowed, turnsOn })
+    await applyUsers(session, options, node, { auth, passwords: comparison.passwords, allowed, turnsOn, observed })
   if (isNew) await forgetNewCluster(store)
   if (turnsOn)
     session.emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })

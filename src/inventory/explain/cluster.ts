@@ -1,3 +1,4 @@
+import { defaultTokenTtl } from '../auth-names.ts'
 import { lookUp } from '../describe.ts'
 import { explainNode } from './node.ts'
 import { explained, secretText, values, type Explained } from './entry.ts'
@@ -128,6 +129,7 @@ function authOf({ auth }: Cluster, find: FindOrigin): Explained[] {
   if (auth === undefined) return []
   return [
     ...values(find, ['auth', 'root'], { password: auth.root === undefined ? 'none' : secretText(auth.root.password) }),
+    ...values(find, ['auth'], { tokenTtl: auth.tokenTtl ?? defaultTokenTtl }),
     ...Object.entries(auth.roles).flatMap(([name, role]) =>
       Object.entries(role).map(([access, all]) =>
         explained(

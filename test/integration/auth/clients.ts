@@ -29,6 +29,12 @@ export async function putByToken(host: NodeName, tls: Tls, token: string | undef
   return answer.isOk ? 'ok' : answer.text
 }
 
+/** Lists the users, which only the role root may. Returns `ok` or the refusal. */
+export async function listUsersByToken(host: NodeName, tls: Tls, token: string | undefined): Promise<string> {
+  const answer = await post(host, tls, 'auth/user/list', {}, token)
+  return answer.isOk ? 'ok' : answer.text
+}
+
 function post(
   host: NodeName,
   tls: Tls,

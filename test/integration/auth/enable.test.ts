@@ -2,9 +2,11 @@ import { rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import type { ClusterStatus } from '../../../src/features/status/model.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { labHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
+import { warningsOf } from '../support/backups.ts'
 import { clientsOf } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { admittingAtPeerPort } from '../support/peer-port.ts'
@@ -19,12 +21,13 @@ import {
 } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { tlsOf } from '../support/store.ts'
-import { putByCertificate, putByToken, tokenOf } from './clients.ts'
+import { listUsersByToken, putByCertificate, putByToken, tokenOf } from './clients.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const password = 'Pa55word-of-db'
 let site: Site
 let token: string | undefined
+let adminToken: string | undefined
 
 afterAll(() => site.remove())
 
@@ -74,14 +77,52 @@ test('a login survives a renewal without the password, and the replacement of th
   expect(await putsWithToken()).toEqual(['ok', 'ok', 'ok'])
 })
 
+test('a new password leaves the token of an administrator valid, and plan and up say so', async () => {
+  const { roles = {}, users } = site.inventory.auth ?? {}
+  const withAdmin = { ...users, admin: { roles: ['root'], password: { env: 'ADMIN_PASSWORD' } } }
+  site.edit({ auth: { roles, users: withAdmin } })
+  site.env['ADMIN_PASSWORD'] = 'first-of-admin'
+  const advice = /earlier logins of admin:.*\n.*etcd-deploy auth rotate-key/
+  expect(warningsOf(await site.run('up'))).not.toMatch(advice)
+  const db = await tlsOf(site, 'db')
+  adminToken = await tokenOf('node1', db, 'admin', 'first-of-admin')
+  site.env['ADMIN_PASSWORD'] = 'second-of-admin'
+  for (const command of ['plan', 'up']) expect(warningsOf(await site.run(command))).toMatch(advice)
+  expect(await listUsersByToken('node2', db, adminToken)).toBe('ok')
+
+  // Only a login shows a password that was changed by hand.
+  await hostOutput('node1', 'etcdctl user passwd admin --interactive=false', 'third-of-admin\n')
+  expect(warningsOf(await site.run('auth enable'))).toMatch(advice)
+})
+
 test('auth rotate-key ends all logins, and is the way out if pki/ lacks the key', async () => {
   rmSync(join(site.pki, 'test/auth/token-key.json'))
   expect(problemsOf(await site.run('up'))).toMatchObject([{ code: 'token-key-unknown' }])
+  site.edit({ auth: { ...site.inventory.auth, tokenTtl: '2d' } })
   await expectDone(site.run(['auth rotate-key', '--yes']))
+  expect(await listUsersByToken('node2', await tlsOf(site, 'db'), adminToken)).toContain('invalid auth token')
   expect(await putsWithToken()).toEqual(hosts.map(() => expect.stringContaining('invalid auth token')))
   token = await tokenOf('node3', await tlsOf(site, 'db'), 'db', password)
   expect(await putsWithToken()).toEqual(['ok', 'ok', 'ok'])
+  const { exp } = JSON.parse(Buffer.from(token?.split('.')[1] ?? '', 'base64url').toString()) as { exp: number }
+  expect((exp - Date.now() / 1000) / 86_400).toBeCloseTo(2, 1)
   await expectDone(site.run('status'))
+})
+
+test('auth enable warns before it changes the kind of tokens, and status while the members differ', async () => {
+  site.edit({ settings: { 'auth-token': 'simple' } })
+  await expectDone(site.run('up'))
+  site.edit({ settings: {} })
+  const killed = await site.run('auth enable', { killAfter: '"change-end".*"what":"restart' })
+  expect(killed.signal, eventText(killed)).toBe('SIGKILL')
+  expect(eventsOf(killed, 'warning').map(({ code }) => code)).toContain('guessable-tokens')
+  const statusCodes = async () => {
+    const { exitCode, warnings } = JSON.parse((await site.run('status')).stdout) as ClusterStatus
+    return [exitCode, ...warnings.map(({ code }) => code)]
+  }
+  expect(await statusCodes()).toEqual(expect.arrayContaining([4, 'guessable-tokens']))
+  await expectDone(site.run('up'))
+  expect(await statusCodes()).not.toContain('guessable-tokens')
 })
 
 /** The address from which this machine connects to the hosts. */

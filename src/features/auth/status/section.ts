@@ -3,7 +3,7 @@ import { countText } from '../../../ui/units.ts'
 import { driftOf, type AuthDrift } from './drift.ts'
 import type { AuthReading } from './read.ts'
 import { driftLines } from './text.ts'
-import { authWarnings } from './warnings.ts'
+import { authWarnings, mixedTokenWarnings } from './warnings.ts'
 
 export interface AuthStatus extends AuthDrift {
   /** Whether authentication is on. */
@@ -22,10 +22,13 @@ export const authSection: StatusSection<Json, AuthReading | undefined> = {
     return auth && (await import('./read.ts')).readForStatus(context, auth, pki, observed)
   },
   evaluate(facts, reading) {
-    if (reading === undefined) return { json: {} }
+    if (reading === undefined) return { json: {}, warnings: mixedTokenWarnings(facts) }
     if ('why' in reading) {
       const notChecked = [{ what: 'users and roles', why: reading.why }]
-      return { json: { auth: { enabled: null, users: null, differences: [], notChecked } } }
+      return {
+        json: { auth: { enabled: null, users: null, differences: [], notChecked } },
+        warnings: mixedTokenWarnings(facts),
+      }
     }
     const { isOn, users } = reading.found
     const warnings = authWarnings(facts, reading.found)

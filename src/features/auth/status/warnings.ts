@@ -5,6 +5,7 @@ import { reachedHosts } from '../../../observe/state.ts'
 import { certificatesIn } from '../../../preflight/pki-match.ts'
 import { advisoriesOf } from '../../../preflight/releases/advisories.ts'
 import type { StatusFacts, StatusWarning } from '../../../session/status-section.ts'
+import { guessableTokens, tokenKinds } from '../tokens/kinds.ts'
 import type { FoundAuth } from '../users/read.ts'
 
 export function authWarnings(facts: StatusFacts, { isOn, users }: FoundAuth): StatusWarning[] {
@@ -54,13 +55,27 @@ function memberLoginWarnings({ cluster, observed }: StatusFacts, users: FoundAut
   })
 }
 
-function tokenWarnings({ cluster, observed }: StatusFacts): StatusWarning[] {
+/** The members also differ after `auth` was removed from the inventory, so this needs no reading of the users. */
+export function mixedTokenWarnings({ observed }: StatusFacts): StatusWarning[] {
+  const { signed, simple } = tokenKinds(observed)
+  if (signed.length === 0 || simple.length === 0) return []
+  return [
+    {
+      code: 'guessable-tokens',
+      host: simple.join(', '),
+      message: `the members differ in their login tokens: with authentication on, these ${guessableTokens}`,
+      next: ['restart the remaining members: etcd-deploy up'],
+      needsAttention: true,
+    },
+  ]
+}
+
+function tokenWarnings(facts: StatusFacts): StatusWarning[] {
+  const { cluster, observed } = facts
+  const { signed, simple } = tokenKinds(observed)
+  if (signed.length > 0) return mixedTokenWarnings(facts)
   const hasPasswords = Object.values(cluster.auth?.users ?? {}).some(({ password }) => password !== undefined)
-  const isSimple = reachedHosts(observed).some(
-    ([, { process, found }]) =>
-      found === undefined && process !== undefined && !(process.environment['ETCD_AUTH_TOKEN'] ?? '').startsWith('jwt'),
-  )
-  if (!hasPasswords || !isSimple || !atLeast(cluster.version, '3.4')) return []
+  if (!hasPasswords || simple.length === 0 || !atLeast(cluster.version, '3.4')) return []
   const isOwn = cluster.nodes.some(({ settings }) => settings['auth-token'] !== undefined)
   return [
     {

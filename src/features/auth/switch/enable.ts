@@ -23,6 +23,7 @@ import {
 import { hasRestartsLeft, openMembers, restartWithKey } from '../members.ts'
 import { forgetNewCluster } from '../new-cluster.ts'
 import { keyOf, managesTokens } from '../tokens/token-key.ts'
+import { warnOfMixedTokens } from '../tokens/warnings.ts'
 import { applyUsers } from '../users/apply.ts'
 import { compare, refuseUnusable, type Comparison } from '../users/compare.ts'
 import { differencesOf } from '../users/differences.ts'
@@ -53,6 +54,7 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     const needsKey = managesTokens(cluster) && keyOf(cluster, store, token, observed) === undefined
     const restarts = needsKey || isPeerIsolationDue(cluster, store) || (await hasRestartsLeft(members))
     if (!found.isOn) await confirmSwitch(session, auth, store, comparison, restarts)
+    else if (managesTokens(cluster)) warnOfMixedTokens(session, observed)
     if (restarts) await confirmRestarts(session, options, 'for authentication', observed)
 
     await preparePeerIsolation(session, options)
@@ -61,7 +63,7 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     await afterRun(session, options, 'all', `etcd-deploy auth enable${namedInventory(options)}`)
     const passwords = found.isOn ? toBeTried(auth, comparison.passwords) : comparison.passwords
     const allowed = differencesOf(auth, found, passwords).filter(({ kind }) => kind !== 'deletion')
-    const wishes = { auth, passwords, allowed, turnsOn: true }
+    const wishes = { auth, passwords, allowed, turnsOn: true, observed: after }
     await applyUsers(session, options, needMemberForAuth(cluster, after), wishes)
     await forgetNewCluster(store)
     await proveLogins(session, options)

@@ -6,6 +6,8 @@ import type { Additions } from '../../../desired/additions.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { atLeast } from '../../../etcd/releases/versions.ts'
 import { envValues } from '../../../etcd/settings/env-file.ts'
+import { defaultTokenTtl } from '../../../inventory/auth-names.ts'
+import { intervalS } from '../../../inventory/duration.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
@@ -72,9 +74,12 @@ function additionsOf(cluster: Cluster, pem: string): Additions {
   const path = layoutOf(cluster).tokenKey
   const { user: owner, group } = cluster.service
   const file = { path, mode: 0o600, owner, group, shows: 'secret' as const, content: bytesContent(Buffer.from(pem)) }
+  // Go's durations have no days. Another spelling of the default would restart all members.
+  const minutes = (intervalS(cluster.auth?.tokenTtl ?? defaultTokenTtl) ?? NaN) / 60
+  const ttl = minutes % 60 === 0 ? `${minutes / 60}h` : `${minutes}m`
   return {
     keys: [{ what: 'key for login tokens', files: [file] }],
-    environment: { ETCD_AUTH_TOKEN: `jwt,priv-key=${path},sign-method=ES256,ttl=1h`, [idVariable]: idOf(pem) },
+    environment: { ETCD_AUTH_TOKEN: `jwt,priv-key=${path},sign-method=ES256,ttl=${ttl}`, [idVariable]: idOf(pem) },
   }
 }
 

@@ -7,11 +7,13 @@ import { needsPassword } from '../../../etcd/login/layout.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import type { Auth, Node } from '../../../inventory/model.ts'
 import { memberAccess } from '../../../observe/etcdctl-shell.ts'
+import type { ObservedState } from '../../../observe/state.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 import { stage } from '../../../steps/playbook.ts'
 import { etcdctl } from '../../../steps/wrappers.ts'
+import { warnOfOldTokens } from '../tokens/warnings.ts'
 import { changesOf } from './changes.ts'
 import { differencesOf, turnOn, type Difference } from './differences.ts'
 import { recordPasswords, type Passwords } from './passwords.ts'
@@ -23,11 +25,17 @@ export interface Wishes {
   /** The differences that the user has seen. Of those that appear until the locks are taken, no deletion is applied. */
   allowed: readonly Difference[]
   turnsOn: boolean
+  observed: ObservedState
 }
 
 /** Makes the users and roles match the inventory, and turns authentication on last. */
 export async function applyUsers(session: Session, options: ChangeOptions, node: Node, wishes: Wishes): Promise<void> {
-  const applied = await applyDifferences(session, node, (found) => wanted(found, wishes))
+  const applied = await applyDifferences(
+    session,
+    node,
+    (found) => wanted(found, wishes),
+    (found, changes) => warnOfOldTokens(session, options, { observed: wishes.observed, found }, changes),
+  )
   const changedRoot = applied.some((each) => 'user' in each && each.user === root && each.kind !== 'new-user')
   // The hosts keep the password that etcd accepts.
   if (changedRoot && !wishes.turnsOn && needsPassword(session.cluster))
@@ -56,6 +64,7 @@ export async function applyDifferences(
   session: Session,
   node: Node,
   decide: (found: FoundAuth) => Difference[],
+  onNewPasswords: (found: FoundAuth, changes: Difference[]) => void = () => {},
 ): Promise<Difference[]> {
   const { cluster, connections, fence } = session
   const probes = (host: string): Probe[] =>
@@ -73,7 +82,13 @@ export async function applyDifferences(
 
     session.changed.add(node.name)
     const signal = AbortSignal.any([session.signal, locks.lost])
-    const { readings, failures } = await apply({ ...context, signal }, changesOf(cluster, node, differences, before), 1)
+    // An interrupted run must have reported these, because the next one finds the passwords set.
+    onNewPasswords(
+      before,
+      differences.filter(({ kind }) => kind === 'password'),
+    )
+    const changes = changesOf(cluster, node, differences, before, (checked) => onNewPasswords(before, [checked]))
+    const { readings, failures } = await apply({ ...context, signal }, changes, 1)
     if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
 
     const found = foundIn(node, readings)

@@ -10,12 +10,16 @@ import type { Cluster, Node } from '../../../inventory/model.ts'
 import { memberAccess } from '../../../observe/etcdctl-shell.ts'
 import type { Difference, PasswordChange } from './differences.ts'
 
-/** Turns differences into changes that the host of one member sends to etcd. `isOn`: authentication is on before them. */
+/**
+ * Turns differences into changes that the host of one member sends to etcd. `isOn`: authentication is on before them. `onOtherPassword` is
+ * called if a password that was only to be checked turns out to differ.
+ */
 export function changesOf(
   cluster: Cluster,
   node: Node,
   differences: readonly Difference[],
   { isOn }: { isOn: boolean },
+  onOtherPassword?: (difference: Difference) => void,
 ): Change<unknown>[] {
   const access = memberAccess(cluster, node)
   const host = node.name
@@ -30,6 +34,10 @@ export function changesOf(
       script: { ...script, args: [...access, ...args] },
       timeoutMs: 120_000,
       predict: (before) => before,
+      stateOf(line) {
+        if (line === 'differs' && difference.kind === 'password-check') onOtherPassword?.(difference)
+        return undefined
+      },
       explain: ({ code, stderr }) => ({
         ...scriptFailure(host, what, { code, stderr: stderr.trim().split('\n').at(-1) ?? '' }),
         next:

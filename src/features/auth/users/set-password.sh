@@ -1,5 +1,5 @@
 # Creates a user, or sets its password. Arguments: those of use-member.sh; add, or whether authentication is on or off; the file in which
-# the password arrives, or empty; the user; its roles.
+# the password arrives, or empty; the user; its roles. Prints "differs" if a login shows that etcd has another password.
 
 . ../../../observe/use-member.sh
 
@@ -36,6 +36,7 @@ add) add_user ;;
 off) add_again "$@" ;;
 on)
   if [ "$file" ] && logs_in 2>/dev/null; then exit 0; fi
+  echo differs
   with_password user passwd -- "$user"
   if [ -z "$file" ] || logs_in 2>/dev/null || { sleep 2; logs_in; }; then exit 0; fi
   [ "$user" != root ] || exit 75

@@ -1,0 +1,47 @@
+import { root } from '../../../inventory/auth-names.ts'
+import type { Cluster } from '../../../inventory/model.ts'
+import type { ObservedState } from '../../../observe/state.ts'
+import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import type { Session } from '../../../session/session.ts'
+import type { Difference } from '../users/differences.ts'
+import type { FoundAuth } from '../users/read.ts'
+import { guessableTokens, tokenKinds } from './kinds.ts'
+import { managesTokens } from './token-key.ts'
+
+export function warnOfMixedTokens({ cluster, emit }: Session, observed: ObservedState): void {
+  const { simple } = tokenKinds(observed)
+  if (simple.length === 0 || cluster.nodes.length === 1) return
+  emit({
+    type: 'warning',
+    code: 'guessable-tokens',
+    host: simple.join(', '),
+    message: `until they have restarted, these members ${guessableTokens}`,
+    next: ['keep untrusted clients away from the members meanwhile, and finish an interrupted run at once'],
+  })
+}
+
+/** etcd checks the revision of a JWT for keys, but not for administration. So a token with the role root outlives its password. */
+export function warnOfOldTokens(
+  { cluster, emit }: Session,
+  options: CommonOptions,
+  { observed, found }: { observed: ObservedState; found: FoundAuth },
+  changes: readonly Difference[],
+): void {
+  const users = changes.flatMap((each) => {
+    if (!('user' in each)) return []
+    return [...each.roles, ...(found.users.get(each.user) ?? [])].includes(root) ? [each.user] : []
+  })
+  if (users.length === 0 || tokenKinds(observed).signed.length === 0) return
+  emit({
+    type: 'warning',
+    code: 'tokens-outlive-password',
+    message: `a new password does not end the earlier logins of ${users.join(', ')}: until their tokens expire, they can still change users and roles`,
+    next: [`to end them after the change, ${howToReplaceKey(cluster, options)}`],
+  })
+}
+
+function howToReplaceKey(cluster: Cluster, options: CommonOptions): string {
+  return managesTokens(cluster)
+    ? `run: etcd-deploy auth rotate-key${namedInventory(options)}`
+    : `replace the keys of auth-token on all hosts, then run: etcd-deploy restart${namedInventory(options)}`
+}
