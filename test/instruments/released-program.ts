@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { run } from '../lab/process.ts'
 
 /** These commits count as releases, and everything made for them must still work. */
-export const releasedCommits = ['44f7c1b', '5dedf8e5'] as const
+export const releasedCommits = ['44f7c1b', '5dedf8e5', '169a8b24'] as const
 export type ReleasedCommit = (typeof releasedCommits)[number]
 
 const repository = fileURLToPath(new URL('../..', import.meta.url))
@@ -38,7 +38,8 @@ export async function releasedSource(commit: ReleasedCommit): Promise<ReleasedSo
 
 export async function buildReleasedProgram(commit: ReleasedCommit): Promise<ReleasedProgram> {
   const source = await releasedSource(commit)
-  await succeed(process.execPath, ['bundle.ts'], source.folder)
+  const bundle = existsSync(join(source.folder, 'bundle.ts')) ? 'bundle.ts' : 'packaging/bundle.ts'
+  await succeed(process.execPath, [bundle], source.folder)
   const program = join(source.folder, 'bin', 'etcd-deploy.js')
   if (!existsSync(program)) throw new Error(`${commit} has no ${program}`)
   return { ...source, program }
