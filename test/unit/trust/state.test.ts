@@ -90,7 +90,10 @@ describe('before the authentication', () => {
     const run = (_blocks: unknown, { stdoutTo, signal }: RunOptions): Promise<never> =>
       new Promise((_resolve, reject) => {
         const timer = setInterval(() => stdoutTo?.(Buffer.alloc(size)), 1)
-        signal?.addEventListener('abort', () => reject(clearInterval(timer)))
+        signal?.addEventListener('abort', () => {
+          clearInterval(timer)
+          reject(new Error('aborted'))
+        })
       })
     const connections = new Map([['node1', { kind: 'connected', host: { run } } as never]])
     const reach = { connections, signal: AbortSignal.timeout(4000), timeoutMs: () => (size === 1 ? 10 : 60_000) }
