@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -10,7 +10,7 @@ import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, stateFiles } from '../../lab/lab.ts'
 import { companyCa, type CompanyCa } from '../../unit/pki/signer/company-ca.ts'
 import { putByToken, tokenOf } from '../auth/clients.ts'
-import { eventText, expectDone, problemText, summaryOf } from '../support/run-events.ts'
+import { eventText, expectDone, summaryOf } from '../support/run-events.ts'
 import { copyFolder, newSite, type Site } from '../support/site.ts'
 import { tlsOf } from '../support/store.ts'
 
@@ -30,6 +30,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     ETCD_STATE_PASSPHRASE: 'gulf-tidbit-overdue-snare-woven-clamp',
     DB_PASSWORD: password,
   }
+  const roots: string[] = []
   let old: ReleasedProgram
   let site: Site
   let db: Tls
@@ -101,7 +102,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     for (const folder of [folderOf('outdated'), site.folder])
       for (const command of ['certs revoke db', 'state resolve --keep local --yes', 'auth rotate-key --yes']) {
         const run = await runIn(folder, command.split(' '), old.program)
-        expect([run.code, problemText(run)], command).toEqual([3, expect.stringContaining('by a newer etcd-deploy')])
+        expect([run.code, run.stdout], command).toEqual([3, expect.stringContaining('by a newer etcd-deploy')])
       }
     expect(await stored()).toBe(before)
     await expectDone(runIn(site.folder, ['plan', '--detailed-exitcode']))
@@ -117,6 +118,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
   })
 
   function useSigner(ca: CompanyCa): void {
+    roots.push(readFileSync(ca.root, 'utf8'))
     const signer = { ca: ca.issuing, signWith: ca.signWith() }
     site.edit({ tls: { signer, clients: { db: { cn: false } } } })
   }
@@ -139,7 +141,8 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     expect(await statusIn(folder)).toMatchObject({ operation: null })
   }
 
-  async function expectLogin(tls: Tls): Promise<void> {
+  async function expectLogin(client: Tls): Promise<void> {
+    const tls = { ...client, ca: roots.join('') }
     expect(await putByToken(host, tls, await tokenOf(host, tls, 'db', password), '/db/x')).toBe('ok')
   }
 })
