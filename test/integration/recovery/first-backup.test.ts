@@ -19,7 +19,7 @@ let site: Site
 beforeAll(async () => {
   site = await newCluster(['node1'], { backup })
   await hostOutput('node1', 'mkdir -p /srv/copies; systemctl stop etcd-backup.timer')
-  await put('node1', 'first')
+  await hostOutput('node1', 'etcdctl put first yes')
   await expectDone(site.run('backup now'))
 }, long.timeout)
 afterAll(() => site.remove())
