@@ -133,6 +133,8 @@ export interface Fence {
   token: string
   /** Describes the holder to other users, such as `ana@laptop, up, since 12:04`. */
   holder: string
+  /** Directories in which a power cut may have left temporary files. Their list beside the lock is lost then. */
+  folders?: readonly string[]
   log?: LockLog | undefined
   keeper?: LockKeeper
 }

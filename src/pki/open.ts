@@ -145,7 +145,7 @@ export async function createAdoptedPki(
 ): Promise<PkiStore> {
   const folder = clusterFolder(dir, cluster)
   refuseUnsafe(dirname(folder), folder)
-  await makeRoot(dirname(folder))
+  makeRoot(dirname(folder))
   const notBefore = new Date()
   const request = { cluster, generation: 2, key: tls.key, subject: tls.subject, notBefore, years: tls.caYears }
   const cas = await withSigner(found, signer, { ...request, generation: 1 })

@@ -15,8 +15,8 @@ ed_find_disks() {
   for ed_path do shift; ed_nearest "$ed_path"; set -- "$@" "$ed_path/"; done
   ed_disks=$(stat -c '%d %n' -- "$@" | {
     ed_devices=' '
-    while read -r ed_device ed_path; do
-      case $ed_devices in *" $ed_device "*) ;; *) ed_devices="$ed_devices$ed_device "; printf '%s\n' "$ed_path" ;; esac
+    while read -r ed_device ed_name; do
+      case $ed_devices in *" $ed_device "*) ;; *) ed_devices="$ed_devices$ed_device "; printf '%s\n' "$ed_name" ;; esac
     done
   })$ed_nl
 }

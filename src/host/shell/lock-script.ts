@@ -17,6 +17,7 @@ export function composeLock(fence: Fence, blocks: string): string {
     lock,
     `ed_mark begin`,
     `ed_lock ${quote(fence.dir)} ${quote(fence.token)} ${quote(holder)}`,
+    ...(fence.folders ?? []).map((folder) => `ed_sweep ${quote(folder)}`),
     // Close descriptor 8, because a child process that outlives this one must not keep the lock
     `{ ${blocks}\n ed_done; } 8>&- 3<&- &`,
     `ed_hold ${quote(fence.log?.path ?? '')}`,

@@ -80,6 +80,7 @@ ed_log() { # log
   [ -d "${1%/*}" ] || mkdir -p -- "${1%/*}"
   printf '%s\n' "$ed_line" >>"$1"
   [ -z "$(sed -n 2000p "$1")" ] || { tail -n 1000 "$1" >"$1.new" && move_file "$1.new" "$1"; } || rm -f "$1.new"
+  # shellcheck disable=SC2154 # prelude.sh sets it
   ed_sync "$1$ed_nl"
 }
 

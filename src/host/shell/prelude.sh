@@ -49,13 +49,14 @@ ed_measure() {
   esac
 }
 
-# Removes temporary files of killed runs: the process whose ID is in the file's name no longer exists.
+# Removes temporary files of killed runs: the shell whose ID is in the file's name no longer exists. After a boot, another program may have it.
 ed_sweep() {
   for ed_file in "$1"/.*.etcd-deploy.*; do
     ed_pid=${ed_file##*.etcd-deploy.}
     ed_pid=${ed_pid%%.*}
     case $ed_pid in '' | *[!0-9]*) continue ;; esac
-    [ -d "/proc/$ed_pid" ] || rm -rf -- "$ed_file"
+    { read -r ed_name <"/proc/$ed_pid/comm"; } 2>/dev/null || ed_name=
+    case $ed_name in *sh) ;; *) rm -rf -- "$ed_file" ;; esac
   done
 }
 
@@ -111,6 +112,11 @@ ed_note_temps() {
   [ -z "${ed_lock_dir:-}" ] || printf '%s' "$ed_temps" >"$ed_lock_dir/temps.$$.$ed_index"
 }
 
+ed_forget_temps() {
+  [ -z "$ed_temps" ] || ed_all "$ed_temps${ed_lock_dir:+$ed_lock_dir/temps.$$.$ed_index}" rm -rf --
+  ed_temps=
+}
+
 # Creates a directory for temporary files beside the targets, which only root can read. Its name contains the process ID.
 ed_begin_in() {
   ed_dir=$1
@@ -134,7 +140,7 @@ ed_install() (
   shift
   unset IFS
   ed_temps='' ed_files='' ed_kinds=$ed_nl ed_dirs=$ed_nl ed_dir=
-  trap 'set -f; IFS=$ed_nl; [ -z "$ed_temps" ] || rm -rf -- $ed_temps ${ed_lock_dir:+"$ed_lock_dir/temps.$$.$ed_index"}' EXIT
+  trap ed_forget_temps EXIT
   trap 'exit 1' HUP INT TERM PIPE
   ed_left=$(($# / 6))
   while [ "$ed_left" -gt 0 ]; do
@@ -210,5 +216,6 @@ ed_install() (
     shift 2
   done
   ed_place || exit 1
+  ed_forget_temps
   ed_all "$ed_dirs" sync --
 )
