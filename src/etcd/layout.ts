@@ -79,6 +79,12 @@ export function possibleWrappers(cluster: Pick<Cluster, 'paths' | 'service'>): s
   )
 }
 
+/** The directories in which files are installed. */
+export function installFolders(cluster: Pick<Cluster, 'paths' | 'service'>): string[] {
+  const { etcd, env, serverCert, adminCert, unit, wrapper, formed } = layoutOf(cluster)
+  return [etcd, env, serverCert, adminCert, unit, wrapper, formed].map((path) => path.replace(/\/[^/]*$/, ''))
+}
+
 export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
   const { bin, config } = cluster.paths
   const service = cluster.service.name

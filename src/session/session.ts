@@ -5,7 +5,7 @@ import { basename } from 'node:path'
 import type { Emit, RunEvent, RunSummary } from '../engine/events.ts'
 import type { RunContext } from '../engine/run-context.ts'
 import { DeployErrors, type ExitCode } from '../base/errors.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { installFolders, layoutOf } from '../etcd/layout.ts'
 import type { Connection, Fence } from '../host/host.ts'
 import type { Cluster, NodeName, RevealSecret, SshTarget } from '../inventory/model.ts'
 import { countWarnings } from '../inventory/rules.ts'
@@ -146,7 +146,7 @@ export async function withSession(
     const recording = asksForChanges(command) ? features().find((each) => 'recordRun' in each) : undefined
     recorder = await recording?.recordRun?.({ cluster, connections, command, id: token })
     if (recorder !== undefined) events.push(recorder.emit)
-    const fence = { dir: layoutOf(cluster).lockDir, token, holder, log: recorder }
+    const fence = { dir: layoutOf(cluster).lockDir, folders: installFolders(cluster), token, holder, log: recorder }
     const session = { cluster, state, connections, emit, ask, reveal, signal, fence, on, answer, ...progress }
     const reconnect = reconnecting(cluster, connections, connecting)
     code = await withSharedState(session, { command, options }, (shared) => work(shared, reconnect, living.all)).catch(

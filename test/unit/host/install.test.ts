@@ -1,11 +1,11 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { appendFile, chmod, mkdir, mkdtemp, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { Transform } from 'node:stream'
 import { gzipSync } from 'node:zlib'
-import { beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import type { FilePut } from '../../../src/host/host.ts'
 import { runBlocks } from '../../../src/host/shell/run.ts'
 import type { Shell } from '../../../src/host/shell/shell.ts'
@@ -217,11 +217,15 @@ describe.skipIf(process.platform !== 'linux').each(logins)('install_files under 
 
   it('removes the temporary files of a killed run, but not those of a running one', async () => {
     await writeFile(join(folder, '.a.etcd-deploy.99999999.abcdef'), '')
+    // After a boot, another program has the ID of the killed shell.
     await writeFile(join(folder, `.a.etcd-deploy.${process.pid}.abcdef`), '')
+    const running = spawn('sh', ['-c', 'read -r _'])
+    onTestFinished(() => void running.kill())
+    await writeFile(join(folder, `.a.etcd-deploy.${running.pid}.abcdef`), '')
     await writeFile(join(folder, '.etcd-deploy.keep'), '')
     await install([put('a', Buffer.from('new'))])
     expect((await readdir(folder)).toSorted()).toEqual([
-      `.a.etcd-deploy.${process.pid}.abcdef`,
+      `.a.etcd-deploy.${running.pid}.abcdef`,
       '.etcd-deploy.keep',
       'a',
     ])

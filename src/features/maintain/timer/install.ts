@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
 
-import { writeFiles } from '../../../base/durable-files.ts'
+import { syncPath, writeFiles } from '../../../base/durable-files.ts'
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { withLocalSession, type LocalSession } from '../../../session/local-session.ts'
@@ -66,6 +67,7 @@ async function start(units: Units): Promise<void> {
   // Failed runs may have used up the start limit. This fails for a service that systemd has not loaded yet.
   await runProgram(['systemctl', ...units.scope, 'reset-failed', `${units.name}.service`])
   await systemctl(units, 'enable', timer)
+  for (const folder of [units.enabledIn, dirname(units.enabledIn)]) syncPath(folder)
   await systemctl(units, 'restart', timer)
   await systemctl(units, 'is-active', timer)
   await systemctl(units, 'start', '--no-block', `${units.name}.service`)

@@ -13,6 +13,8 @@ export interface Units {
   name: string
   service: string
   timer: string
+  /** The directory of the link that enables the timer. */
+  enabledIn: string
   /** The user may put variables with secrets there. */
   secretsFile: string
   /** A directory for files that last until the next boot, and the one for such units. */
@@ -32,6 +34,7 @@ export function unitsOf(cluster: string): Units {
     name,
     service: join(folder, `${name}.service`),
     timer: join(folder, `${name}.timer`),
+    enabledIn: join(folder, 'timers.target.wants'),
     secretsFile: join(config, 'etcd-deploy', `${name}.env`),
     runtime,
     temporaryFolder: join(runtime, below),
