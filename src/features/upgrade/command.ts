@@ -10,6 +10,7 @@ import { observeHosts } from '../../observe/hosts.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
 import { upgradeProbe } from './probe.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { flawProblems } from '../../preflight/ca-flaws.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
 import { releaseProblems } from '../../preflight/releases/problems.ts'
@@ -195,6 +196,7 @@ async function checkBegin(
   const { cluster, emit } = desired
   await refuseEarly(desired, observed, { ...upgrading, operation: allowed() })
   for (const message of cluster.warnings) emit({ type: 'warning', message })
+  refuse(desired, flawProblems((await desired.state.openPki())?.flaws ?? []))
   const problems = await firstProblems([
     async () => [
       ...checkUpgrade(cluster, observed, await savedSnapshot(desired, way)),

@@ -22,7 +22,7 @@ import { runStages } from '../../../session/run-stages.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { reportAftermath } from './aftermath.ts'
 import { foundCas } from '../survey/found-cas.ts'
-import { givenCas, refuseHalfGiven, refuseOtherCas, type CaOptions } from './given-cas.ts'
+import { checkFoundCas, givenCas, refuseHalfGiven, refuseOtherCas, type CaOptions } from './given-cas.ts'
 import { importCertificates } from './import-certificates.ts'
 import { askForConsent, withAccepted, type ConsentOptions } from '../differences/consent.ts'
 import { accessOption, compareMembers, futurePki } from '../differences/differences.ts'
@@ -116,6 +116,7 @@ async function decide(
       }),
     check: async () => [
       ...checkName(session, observed),
+      ...checkFoundCas(cluster, cas),
       ...[...obstaclesOf(cluster, etcds, observed), ...obstacles].flatMap(({ member, message, next }) =>
         refusalOn(member, { message, next }),
       ),
