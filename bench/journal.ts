@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { BackupsJson } from '../src/features/backups/list.ts'
 import { etcdApi } from '../test/instruments/etcd-api.ts'
 import { clientsOf } from '../test/integration/support/cluster.ts'
 import { newCluster } from '../test/integration/support/new-cluster.ts'
@@ -9,10 +10,11 @@ import { markdownTable } from './markdown-table.ts'
 import { median, quantile } from './median.ts'
 
 /**
- * Measures the journal at 300 writes a second, and its replay: `node bench/journal.ts [ROUNDS]`, with a running lab of three hosts. A round is
- * a minute without the journal and a minute with it, in which the hosts take turns as under their timers. Each run saves a minute of writes.
+ * Measures the journal at 300 writes a second: `node bench/journal.ts [ROUNDS] [MISSED]`, with a running lab of three hosts. A round is a
+ * minute without the journal and a minute with it, in which the hosts take turns as under their timers. Each run saves a minute of writes.
+ * A replay follows. Then a host misses MISSED revisions, and comes back. A value of 0 leaves a part out.
  */
-const rounds = Number(process.argv[2] ?? 3)
+const [rounds, missed] = [Number(process.argv[2] ?? 3), Number(process.argv[3] ?? 1_000_000)]
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const [perSecond, intervalMs] = [300, 60_000]
 
@@ -23,6 +25,14 @@ const { endpoints, tls } = await clientsOf(site)
 const members = endpoints.map(({ url }) => etcdApi(url, tls))
 let [written, revision] = [0, 0]
 try {
+  const rows = [...(rounds > 0 ? await usualRuns() : []), ...(missed > 0 ? await returningHost() : [])]
+  console.log(markdownTable(['at 300 writes of 1 KiB a second', 'measured', 'target'], rows))
+} finally {
+  for (const member of members) member.close()
+  site.remove()
+}
+
+async function usualRuns(): Promise<string[][]> {
   const [without, during, runsS]: [number[], number[], number[]] = [[], [], []]
   for (let round = 0; round < rounds; round++) {
     without.push(quantile(await write(), 0.99))
@@ -43,38 +53,83 @@ try {
   const replayMs = eventsOf(run, 'task-end').find(({ id }) => id === 'replay')?.durationMs
   if (run.code !== 0 || replayMs === undefined) throw new Error(eventText(run))
   const [before, after] = [median(without), median(during)]
-  console.log(
-    markdownTable(
-      ['at 300 writes of 1 KiB a second', 'measured', 'target'],
-      [
-        ['longest run of the journal', `${Math.max(...runsS).toFixed(1)} s`, 'below 60 s'],
-        [
-          '99th percentile of writes',
-          `${before.toFixed(1)} ms without, ${after.toFixed(1)} ms with it: ${(after / before).toFixed(2)}×`,
-          'at most 1.2×',
-        ],
-        [`replay of ${written} revisions`, `${Math.round((1000 * written) / replayMs)} a second`, 'at least 2000'],
-      ],
-    ),
+  return [
+    ['longest run of the journal', `${Math.max(...runsS).toFixed(1)} s`, 'below 60 s'],
+    [
+      '99th percentile of writes',
+      `${before.toFixed(1)} ms without, ${after.toFixed(1)} ms with it: ${(after / before).toFixed(2)}×`,
+      'at most 1.2×',
+    ],
+    [`replay of ${written} revisions`, `${Math.round((1000 * written) / replayMs)} a second`, 'at least 2000'],
+  ]
+}
+
+/** Both measurements run under the real timers. The second one lasts from the boot of node3 until its new backup is saved. */
+async function returningHost(): Promise<string[][]> {
+  const serving = members.slice(0, 2)
+  await Promise.all(hosts.slice(0, 2).map((host) => hostOutput(host, 'systemctl start etcd-backup-journal.timer')))
+  await hostOutput('node3', 'systemctl stop etcd')
+  const rate = await fill(serving)
+  // The journals finish the revisions of the flood first.
+  await Promise.all(hosts.slice(0, 2).map((host) => hostOutput(host, 'systemctl start etcd-backup-journal')))
+  const usual = await write(serving)
+  const returning = hostOutput(
+    'node3',
+    `systemctl start etcd; systemctl start etcd-backup-journal.timer etcd-backup-journal; sleep 1
+     while [ "$(systemctl is-active etcd-backup)" = activating ]; do sleep 1; done; ls /var/backups/etcd/*/*.db | wc -l`,
   )
-} finally {
-  for (const member of members) member.close()
-  site.remove()
+  const during = await write(serving)
+  while ((await Promise.race([returning, sleep(0)])) === undefined) during.push(...(await write(serving)))
+  // `status` knows only the gaps after the newest backup.
+  const { spans = [] } = JSON.parse((await site.run('backup list')).stdout) as BackupsJson
+  const [before, after] = [quantile(usual, 0.99), quantile(during, 0.99)]
+  return [
+    [
+      `99th percentile of writes, while a host returns that has missed ${missed} revisions`,
+      `${before.toFixed(1)} ms before, ${after.toFixed(1)} ms meanwhile: ${(after / before).toFixed(2)}×`,
+      'at most 2×',
+    ],
+    ['median of these writes', `${median(usual).toFixed(1)} ms before, ${median(during).toFixed(1)} ms meanwhile`, ''],
+    ['new backups on that host', String(Number(await returning) - 1), '1'],
+    [
+      `spans that can be restored, after ${Math.round(rate)} revisions a second`,
+      spans.map(({ fromRevision, toRevision }) => `${fromRevision} to ${toRevision}`).join(', '),
+      `one, beyond ${missed}`,
+    ],
+  ]
+}
+
+/** Writes small values, at most as fast as docs/journal.md allows. Returns the revisions a second. */
+async function fill(through: typeof members): Promise<number> {
+  const begun = performance.now()
+  let sent = 0
+  const writer = async (): Promise<void> => {
+    while (sent < missed) {
+      const index = sent++
+      if (index % 100_000 === 0)
+        console.error(`${index} revisions after ${Math.round((performance.now() - begun) / 1000)} s`)
+      const early = begun + index / 2 - performance.now()
+      if (early > 0) await sleep(early)
+      await through[index % through.length]!.put(`small/${index % 5000}`, 'v', 60_000).catch(() => sent--)
+    }
+  }
+  await Promise.all(Array.from({ length: 500 }, writer))
+  return (1000 * missed) / (performance.now() - begun)
 }
 
 function onAll(command: string): Promise<unknown> {
   return Promise.all(hosts.map((host) => hostOutput(host, command)))
 }
 
-/** Writes for one interval to all members. It does not wait for answers, which would hide the writes that a stall delays. */
-async function write(): Promise<number[]> {
+/** Writes for one interval. It does not wait for answers, which would hide the writes that a stall delays. */
+async function write(through = members): Promise<number[]> {
   const begun = performance.now()
   const latencies: Promise<number>[] = []
   for (let index = 0; index < (perSecond * intervalMs) / 1000; index++) {
     const early = begun + (1000 * index) / perSecond - performance.now()
     if (early > 0) await sleep(early)
     const sent = performance.now()
-    const put = members[index % members.length]!.put(
+    const put = through[index % through.length]!.put(
       `key/${written++ % 5000}`,
       randomBytes(128).toString('hex').repeat(4),
       60_000,

@@ -2,6 +2,7 @@ import { fstatSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 
 import type { Continuation, Continued } from './continued.ts'
+import type { JobName } from './jobs.ts'
 import { runJob } from './run-job.ts'
 import { withSnapshotFile } from './snapshot-file.ts'
 
@@ -32,7 +33,21 @@ export async function writeContinued(
 
 /** Equal for two snapshots with the same keys, values, revisions and leases. */
 export function presentKeysHashOf(file: string, signal: AbortSignal): Promise<string> {
+  return runOn(file, 'presentKeysHash', signal)
+}
+
+/** The TTLs with which the leases of a snapshot were granted, in seconds. */
+export function leaseTtlsOf(file: string, signal: AbortSignal): Promise<Map<bigint, number>> {
+  return runOn(file, 'leaseTtls', signal)
+}
+
+/** One key of each lease in a snapshot, in Latin-1. */
+export function leasedKeysOf(file: string, signal: AbortSignal): Promise<Map<bigint, string>> {
+  return runOn(file, 'leasedKeys', signal)
+}
+
+function runOn<N extends JobName>(file: string, job: N, signal: AbortSignal) {
   return withSnapshotFile(file, ({ descriptor }) =>
-    runJob('presentKeysHash', { descriptor, sizeBytes: fstatSync(descriptor).size }, { signal }),
+    runJob(job, { descriptor, sizeBytes: fstatSync(descriptor).size }, { signal }),
   )
 }

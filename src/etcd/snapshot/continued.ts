@@ -5,6 +5,7 @@ import { crc32 } from 'node:zlib'
 import { keyValueOf } from '../kv/messages.ts'
 import { encode, Message } from '../kv/protobuf.ts'
 import { Database } from './bbolt.ts'
+import { BrokenDatabase } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
 import { DatabaseWriter, writeAll } from './bbolt-writer.ts'
 import { eachChange, revisionKey, whole, type OnRecord } from './changes.ts'
@@ -18,13 +19,12 @@ export interface Continuation {
   output: number
   /** The revision of the last change. */
   revision: number
-  /** In seconds, by the ID of the lease. They count before those in the snapshot. */
+  /** In seconds, for each lease that a changed key has at the end. Without its lease, a key would stay for ever. */
   ttls: ReadonlyMap<bigint, number>
-  defaultTtlS: number
 }
 
 /** `misfit`: the first revision that does not follow from those before it. */
-export type Continued = { defaultLeases: number } | { misfit: number } | { unwritten: string }
+export type Continued = { written: true } | { misfit: number } | { unwritten: string }
 
 /**
  * Writes a snapshot with later changes. It counts as compacted up to the revision before the last one, and has no earlier history of the
@@ -48,7 +48,7 @@ export function continueSnapshot(descriptor: number, continuation: Continuation)
   })
   if (misfit !== undefined || kept === undefined) return { misfit: misfit ?? revision }
 
-  const { leases, defaultLeases } = leasesFor(keys.leases(), stored.all('lease'), continuation)
+  const leases = withLeases(stored.all('lease'), continuation.ttls)
   const compacted = revisionKey(revision - 1)
   const meta = stored.all('meta').set('scheduledCompactRev', compacted).set('finishedCompactRev', compacted)
   const isKept = isAmong(kept)
@@ -67,7 +67,7 @@ export function continueSnapshot(descriptor: number, continuation: Continuation)
     for (const name of [...new Set([...stored.names, ...fills.keys()])].toSorted())
       writer.bucket(name, fills.get(name) ?? ((add) => stored.each(name, add)))
     appendSum(output, writer.finish())
-    return { defaultLeases }
+    return { written: true }
   } catch (error) {
     // An error loses its fields between threads.
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
@@ -94,6 +94,29 @@ export function presentKeysHash(descriptor: number): string {
   return sum.toString('hex')
 }
 
+/** The TTLs with which the leases of a snapshot were granted, in seconds. */
+export function leaseTtls(descriptor: number): Map<bigint, number> {
+  return ttlsIn(bucketReader(descriptor).all('lease'))
+}
+
+/** One key of each lease, in Latin-1. The history counts too. */
+export function leasedKeys(descriptor: number): Map<bigint, string> {
+  const keys = new Map<bigint, string>()
+  bucketReader(descriptor).each('key', (_, value) => {
+    const { key, lease } = keyValueOf(messageIn(value))
+    if (lease !== 0n) keys.set(lease, key.toString('latin1'))
+  })
+  return keys
+}
+
+function messageIn(stored: Buffer): Message {
+  try {
+    return new Message(stored)
+  } catch (error) {
+    throw new BrokenDatabase((error as Error).message)
+  }
+}
+
 /** A restore raises the revision with an empty record. */
 function nameIn(stored: Buffer): string {
   return stored.length === 0 ? '' : keyOf(stored).toString('latin1')
@@ -101,7 +124,7 @@ function nameIn(stored: Buffer): string {
 
 /** Follows the records in their order, and remembers the last one of each key that exists. */
 class LatestRecords {
-  readonly #keys = new Map<string, { place: number; version: number; lease: bigint | undefined }>()
+  readonly #keys = new Map<string, { place: number; version: number }>()
   #count = 0
 
   /** Returns false if the record does not follow from the earlier ones. */
@@ -109,18 +132,14 @@ class LatestRecords {
     const place = this.#count++
     const name = nameIn(stored)
     if (revision.length === deletionBytes) return this.#keys.delete(name)
-    const { version, lease } = keyValueOf(new Message(stored))
+    const { version } = keyValueOf(new Message(stored))
     const before = this.#keys.get(name)?.version ?? 0
-    this.#keys.set(name, { place, version, lease: lease || undefined })
+    this.#keys.set(name, { place, version })
     return version === before + 1
   }
 
   places(): Float64Array {
     return Float64Array.from(this.#keys.values(), ({ place }) => place).toSorted()
-  }
-
-  leases(): Set<bigint> {
-    return new Set([...this.#keys.values()].flatMap(({ lease }) => (lease === undefined ? [] : [lease])))
   }
 }
 
@@ -132,19 +151,23 @@ function isAmong(places: Float64Array): () => boolean {
   return () => places[next] === place++ && ++next > 0
 }
 
-/** Without its lease, a key would stay for ever. Leases of the snapshot that have ended meanwhile have no keys, and expire again. */
-function leasesFor(used: ReadonlySet<bigint>, leases: Map<string, Buffer>, { ttls, defaultTtlS }: Continuation) {
-  let defaultLeases = 0
-  for (const id of used) {
+/**
+ * Leases of the snapshot that have ended meanwhile have no keys, and expire again. All leases lose the remaining time that etcd may have stored
+ * with them, because their clients may have renewed them since.
+ */
+function withLeases(stored: ReadonlyMap<string, Buffer>, ttls: Continuation['ttls']): Map<string, Buffer> {
+  const leases = new Map<string, Buffer>()
+  for (const [id, ttlS] of [...ttlsIn(stored), ...ttls]) {
     const key = Buffer.alloc(8)
     key.writeBigInt64BE(id)
-    const [name, ttlS] = [key.toString('latin1'), ttls.get(id)]
-    if (ttlS === undefined && leases.has(name)) continue
-    if (ttlS === undefined) defaultLeases++
     // oxfmt-ignore
-    leases.set(name, encode([[1, id], [2, ttlS ?? defaultTtlS]]))
+    leases.set(key.toString('latin1'), encode([[1, id], [2, ttlS]]))
   }
-  return { leases, defaultLeases }
+  return leases
+}
+
+function ttlsIn(leases: ReadonlyMap<string, Buffer>): Map<bigint, number> {
+  return new Map([...leases.values()].map(messageIn).map((lease) => [lease.bigint(1), lease.number(2)]))
 }
 
 function inOrder(records: ReadonlyMap<string, Buffer>, add: OnRecord): void {

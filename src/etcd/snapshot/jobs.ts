@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 
 import type { ReadBytes } from './bbolt-bytes.ts'
-import { continueSnapshot, presentKeysHash, type Continuation } from './continued.ts'
+import { continueSnapshot, leasedKeys, leaseTtls, presentKeysHash, type Continuation } from './continued.ts'
 import { bytesOf, fill } from './file-bytes.ts'
 import { sizesOf } from './growth.ts'
 import { snapshotContents, type StoredRevision } from './snapshot-contents.ts'
@@ -69,6 +69,10 @@ export const jobs = {
   },
 
   presentKeysHash: ({ descriptor }: JobInput) => presentKeysHash(descriptor),
+
+  leaseTtls: ({ descriptor }: JobInput) => leaseTtls(descriptor),
+
+  leasedKeys: ({ descriptor }: JobInput) => leasedKeys(descriptor),
 }
 
 export type JobName = keyof typeof jobs

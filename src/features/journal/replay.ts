@@ -7,33 +7,28 @@ import { DeployError } from '../../base/errors.ts'
 import { changeRecords } from '../../etcd/snapshot/changes.ts'
 import { writeContinued } from '../../etcd/snapshot/continued-file.ts'
 import { claimPart } from '../../session/transfer/part-files.ts'
+import { LeaseUses } from './leases.ts'
 import type { Journal } from './read/journal.ts'
+import { ttlsFor, type Guess, type TtlSearch } from './ttls.ts'
 
-/** The TTL of a lease that had ended before a host could ask for it. */
-export const defaultTtlS = 60
-
-export interface Replay {
-  /** A verified snapshot, and the revision that a member with its data has. */
-  base: { file: string; revision: number }
-  journal: Journal
-  /** Later than that of `base`. */
-  revision: number
+export interface Replay extends TtlSearch {
   /** Replaced if it exists. */
   file: string
-  signal: AbortSignal
   /** Receives the bytes of the changes that were read. */
   onProgress?: (done: number, total: number) => void
 }
 
 /**
  * Writes the snapshot that the cluster would have given at a later revision. The events of a watch are the records that etcd stores, so no
- * etcd takes part: it would need a round trip for each revision, and let leases expire meanwhile. Returns the number of leases with the default TTL.
+ * etcd takes part: it would need a round trip for each revision, and let leases expire meanwhile. Returns the TTLs that it had to guess.
  */
-export async function replayJournal({ base, journal, revision, file, signal, onProgress }: Replay): Promise<number> {
-  const ttls = new Map<bigint, number>()
+export async function replayJournal(replay: Replay): Promise<Guess[]> {
+  const { base, journal, revision, file, signal, onProgress } = replay
+  const [recorded, uses] = [new Map<bigint, number>(), new LeaseUses()]
   async function* records(): AsyncGenerator<Buffer> {
     let doneBytes = 0
-    for await (const events of journal.events(base.revision + 1, revision, (id, ttlS) => ttls.set(id, ttlS))) {
+    for await (const events of journal.events(base.revision + 1, revision, (id, ttlS) => recorded.set(id, ttlS))) {
+      uses.add(events)
       const bytes = changeRecords(events)
       const share = ((events.at(-1)?.modRevision ?? revision) - base.revision) / (revision - base.revision)
       doneBytes += bytes.length
@@ -45,14 +40,11 @@ export async function replayJournal({ base, journal, revision, file, signal, onP
   const { path: part } = await claimPart(dirname(file), 'replay', false)
   try {
     await pipeline(records, createWriteStream(changes, { mode: 0o600, flags: 'wx' }), { signal })
-    const result = await writeContinued(
-      { base: base.file, changes, file: part },
-      { revision, ttls, defaultTtlS },
-      signal,
-    )
+    const { ttls, guesses } = await ttlsFor(replay, uses, recorded)
+    const result = await writeContinued({ base: base.file, changes, file: part }, { revision, ttls }, signal)
     if ('misfit' in result) throw misfit(base.file, result.misfit)
     renamePath(part, file)
-    return result.defaultLeases
+    return guesses
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
     throw new DeployError({

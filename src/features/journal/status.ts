@@ -1,9 +1,10 @@
-import { reachedHosts } from '../../observe/state.ts'
+import { reached, reachedHosts } from '../../observe/state.ts'
 import { unixSeconds, type StatusFacts, type StatusSection, type StatusWarning } from '../../session/status-section.ts'
 import { markedLine } from '../../ui/marked-line.ts'
 import { ageText, secondsText } from '../../ui/units.ts'
 import { allowedLagS } from './lag.ts'
-import { journalUnit, notListedText, readHostJournals, type HostJournal } from './read/on-hosts.ts'
+import { notAskedText } from './read/journal.ts'
+import { journalUnit, notAskedOf, notListedText, readHostJournals, type HostJournal } from './read/on-hosts.ts'
 import { reachFrom, spansOf } from './read/spans.ts'
 import { journalFailed } from './save-now.ts'
 
@@ -11,7 +12,7 @@ import { journalFailed } from './save-now.ts'
 export interface JournalStatus {
   /** The interval `backup.journal`. */
   everySeconds: number
-  /** The newest revision that is saved, and when the cluster had it (RFC 3339). Null before the first run. */
+  /** The newest revision that is saved, and when the cluster had it (RFC 3339). Null if no host that was asked has one. */
   revision: number | null
   time: string | null
   ageSeconds: number | null
@@ -21,6 +22,8 @@ export interface JournalStatus {
   copyLags: boolean
   /** Revisions after the newest backup that no host has. A restore cannot go beyond them. */
   gap: { from: number; to: number } | null
+  /** The hosts whose journal could not be read. The other keys describe only the rest. */
+  notAsked: string[]
 }
 
 interface Json {
@@ -37,18 +40,19 @@ export const journalSection: StatusSection<Json, HostJournal[]> = {
   needsAttention: ({ journal }) => journal !== undefined && (journal.lags || journal.copyLags || journal.gap !== null),
   lines({ journal }, colors) {
     if (journal === undefined) return []
-    const { everySeconds, lags, copyLags, gap } = journal
+    const { everySeconds, lags, copyLags, gap, notAsked } = journal
     const problems = [
       lags && `the journal lags: the hosts should save it every ${ageText(everySeconds)}`,
       copyLags && !lags && 'the copies of the journal lag',
       gap !== null && `the journal lacks revisions ${gap.from} to ${gap.to}, so later writes cannot be restored`,
-    ].flatMap((text) => (text === false ? [] : [markedLine('!', null, text, colors)]))
+    ].flatMap((text) => (text === false ? [] : [markedLine('!', null, `${text}${notAskedText(notAsked)}`, colors)]))
     const next = '    to save a backup and the journal, and see why that fails: etcd-deploy backup now'
     return problems.length === 0 ? [] : [...problems, next]
   },
   summary({ journal }) {
     if (journal === undefined) return undefined
-    const { ageSeconds, revision } = journal
+    const { ageSeconds, revision, notAsked } = journal
+    if (isUnknown(journal)) return `journal unknown${notAskedText(notAsked)}`
     if (ageSeconds === null) return 'no journal of this cluster yet'
     return `journal up to revision ${revision}, ${ageSeconds < 120 ? secondsText(1000 * ageSeconds) : ageText(ageSeconds)} old`
   },
@@ -57,9 +61,15 @@ export const journalSection: StatusSection<Json, HostJournal[]> = {
       name: 'etcd_deploy_journal_timestamp_seconds',
       help: 'The time up to which the journal is saved; 0 for never.',
       samples: ({ journal }) =>
-        journal === undefined ? [] : [[{ kind: 'saved' }, journal.time === null ? 0 : unixSeconds(journal.time)]],
+        journal === undefined || isUnknown(journal)
+          ? []
+          : [[{ kind: 'saved' }, journal.time === null ? 0 : unixSeconds(journal.time)]],
     },
   ],
+}
+
+function isUnknown({ time, notAsked }: JournalStatus): boolean {
+  return time === null && notAsked.length > 0
 }
 
 function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everySeconds: number): JournalStatus {
@@ -74,7 +84,15 @@ function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everyS
   // New timers need time for their first run. Without timers, `status` reports drift.
   const unit = `/etc/systemd/system/${journalUnit(cluster)}`
   const installedS = Math.min(nowS, ...reachedHosts(observed).map(([, on]) => on.files.get(unit)?.modifiedS ?? nowS))
-  const isLate = (timeS: number): boolean => nowS - Math.max(timeS, installedS) > allowedLagS(everySeconds)
+  // Without the ID of the cluster, only a host that was observed shows that there is no journal.
+  const telling = clusterId === undefined ? hosts.filter(({ host }) => reached(observed, host) !== undefined) : hosts
+  const notAsked = notAskedOf(
+    cluster,
+    cluster.nodes.map(({ name }) => name),
+    telling,
+  )
+  const isRead = notAsked.length < cluster.nodes.length
+  const isLate = (timeS: number): boolean => isRead && nowS - Math.max(timeS, installedS) > allowedLagS(everySeconds)
   const revision = highest(segments.map(({ last }) => last))
   const backup = highest(hosts.map(({ backups }) => backups.get(clusterId ?? '') ?? 0))
   const reach = reachFrom(spansOf(segments), backup)
@@ -88,6 +106,7 @@ function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everyS
     copyLags: cluster.backup?.copyWith !== undefined && isLate(copiedS),
     gap:
       backup === 0 || resumes.length === 0 ? null : { from: reach + 1, to: resumes.reduce((a, b) => Math.min(a, b)) },
+    notAsked,
   }
 }
 

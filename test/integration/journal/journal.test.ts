@@ -10,6 +10,7 @@ import { hideHosts, ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { grantLeases, ttlsUnder } from './leases.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const backup = { every: '6h', test: '7d', journal: '1m', copyWith: ['cp', '{file}', '/mnt/{name}'] }
@@ -67,7 +68,7 @@ test('the tests prove the journal, and find a damaged segment', long, async () =
   })
 })
 
-test('a gap starts one backup, and status reports the next one', long, async () => {
+test('each gap starts a backup, and status reports one that stays', long, async () => {
   // The history after its backup is compacted.
   expect(await saveOn('node1')).toContain('so it starts a new backup')
   await expect
@@ -76,9 +77,17 @@ test('a gap starts one backup, and status reports the next one', long, async () 
       interval: 1000,
     })
     .toBe('2\ninactive\n')
-  await hostOutput('node1', 'etcdctl put later 7; etcdctl put later 8; etcdctl compact 8')
-  expect(await saveOn('node1')).toMatch(/^(?![^]*new backup)[^]*revisions 7 to 8 were compacted/)
+  const failing = '/run/systemd/system/etcd-backup.service.d'
+  await hostOutput(
+    'node1',
+    `mkdir ${failing}; printf '[Service]\\nExecStartPre=/bin/false\\n' >${failing}/fail.conf; systemctl daemon-reload
+     etcdctl put later 7; etcdctl put later 8; etcdctl compact 8`,
+  )
+  const said = await saveOn('node1')
+  expect(said).toContain('revisions 7 to 8 were compacted')
+  expect(said).toContain('so it starts a new backup')
   expect(await status()).toMatchObject({ exitCode: 4, journal: { gap: { from: 7, to: 8 } } })
+  await hostOutput('node1', `rm -r ${failing}; systemctl daemon-reload`)
 })
 
 test('--replace goes back to the time before the mistake, with the journal of another host', long, async () => {
@@ -92,15 +101,22 @@ test('--replace goes back to the time before the mistake, with the journal of an
 
 test('recover uses the journal if it is newer than the survivor', long, async () => {
   await expectDone(site.run(['backup now', '--on', 'node1']))
+  // One run has no time for all of these, and the stopped survivor knows them.
+  await grantLeases(site, '/known/', 2000, 86_400)
   await hostOutput('node1', 'systemctl stop etcd')
   await expect.poll(() => hostOutput('node2', `${ownEtcdctl} del /keys/ --prefix`), { timeout: 30_000 }).toMatch(/^\d+/)
   await saveOn('node1')
   await Promise.all(hosts.slice(1).map((host) => hostOutput(host, 'systemctl stop etcd')))
   await hideHosts(hosts.slice(1))
-  expect(await notes(['recover', '--gone', 'node2,node3', '--yes'])).toMatch(
-    /adds 1 revision .*replay takes about .*--no-journal[^]*source: backup .* with the journal/,
+  const run = await site.run(['recover', '--gone', 'node2,node3', '--yes'], { timeoutMs: 300_000 })
+  expect(run.code, eventText(run)).toBe(0)
+  expect(notesOf(run)).toMatch(
+    /adds 2,001 revisions .*replay takes about .*--no-journal[^]*source: backup .* with the journal/,
   )
+  expect(warningsOf(run)).not.toContain('TTL')
   await stopTimers(['node1'])
+  expect(await ttlsUnder(site, '/known/')).toEqual({ 86_400: 2000 })
+  await hostOutput('node1', 'etcdctl del /known/ --prefix')
   expect(await keys()).toEqual(['leased'])
 })
 

@@ -9,7 +9,7 @@ import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectSaved, listedBackups, runUnit } from '../support/backups.ts'
 import { holdLock } from '../support/hold-lock.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { eventsOf, problemsOf } from '../support/run-events.ts'
+import { eventsOf, problemsOf, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { contentsOf, deleteKeys, directClient, fillKeys, restoredBy } from './client.ts'
 
@@ -101,6 +101,7 @@ test('after Ctrl-C, --abort gives the restore up, and its file undoes what was w
     signal: 'SIGINT',
   })
   expect(stopped.code, stopped.stdout + stopped.stderr).toBe(130)
+  expect(summaryOf(stopped)).toMatchObject({ stateChanged: true })
   expect(await contentsOf(kv, '/stop/')).not.toEqual({})
   const [, file = ''] = /is given up.*--undo ([^" ]+)/.exec((await site.run(['keys restore', '--abort'])).stdout) ?? []
   const undone = await site.run(['keys restore', '--undo', file, '--yes'])

@@ -1,7 +1,7 @@
 import type { FeatureFile, FeatureFiles } from '../../../etcd/feature-files.ts'
 import { enabledBy, jobLayoutOf } from './layout.ts'
 import { backupJob, backupService, backupSettings, backupTimer, restoreTest, testService, testTimer } from './texts.ts'
-import { journalJob, journalService, journalTimer } from './journal-texts.ts'
+import { backlogJob, backlogService, backlogTimer, journalJob, journalService, journalTimer } from './journal-texts.ts'
 
 /** The files of the jobs that save and test backups, and of the job that saves the journal. */
 export const jobFiles: FeatureFiles = {
@@ -29,6 +29,10 @@ export const jobFiles: FeatureFiles = {
       { kind: 'text', path: at.journalService, mode: 0o644, isDesired: journals, text: journalService },
       { kind: 'text', path: at.journalTimer, mode: 0o644, isDesired: journals, text: journalTimer },
       { kind: 'link', path: enabledBy(at.journalTimer) },
+      { kind: 'script', path: at.backlog, mode: 0o700, isDesired: journals, text: backlogJob },
+      { kind: 'text', path: at.backlogService, mode: 0o644, isDesired: journals, text: backlogService },
+      { kind: 'text', path: at.backlogTimer, mode: 0o644, isDesired: journals, text: backlogTimer },
+      { kind: 'link', path: enabledBy(at.backlogTimer) },
     ]
   },
 }

@@ -24,3 +24,28 @@ export function journalService(cluster: HostCluster): string {
 export function journalTimer(cluster: Cluster, node: Node): string {
   return timerText(cluster, node, { what: 'journal', firstS: 15, everyS: cluster.backup?.journalS ?? 0, accuracyS: 1 })
 }
+
+export function backlogJob(cluster: Cluster): string {
+  return `#!/bin/sh\n${managedHeader(cluster)}\n${backlog}`
+}
+
+const backlog = shellFile(import.meta.url, '../../journal/job/backlog.sh')
+
+export function backlogService(cluster: Cluster): string {
+  const at = jobLayoutOf(cluster)
+  return serviceText(cluster, backlogCheck, [
+    `ExecStart=/bin/sh ${at.backlog} ${at.settings} ${cluster.service.name}-backup-journal`,
+    'TimeoutStartSec=infinity',
+    '# systemd would log each start and each end.',
+    'LogLevelMax=notice',
+    'SyslogLevel=notice',
+    'Nice=19',
+    'ProtectSystem=strict',
+  ])
+}
+
+export function backlogTimer(cluster: Cluster, node: Node): string {
+  return timerText(cluster, node, { what: backlogCheck, firstS: 15, everyS: 10, accuracyS: 1 })
+}
+
+const backlogCheck = "check of the journal's backlog"

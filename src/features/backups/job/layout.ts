@@ -19,6 +19,10 @@ export interface JobLayout {
   journal: string
   journalService: string
   journalTimer: string
+  /** The job that starts the journal early if many revisions wait. */
+  backlog: string
+  backlogService: string
+  backlogTimer: string
 }
 
 export function jobLayoutOf({ paths, service }: Pick<Cluster, 'paths' | 'service'>): JobLayout {
@@ -39,6 +43,9 @@ export function jobLayoutOf({ paths, service }: Pick<Cluster, 'paths' | 'service
     journal: `${dir}/journal.sh`,
     journalService: `${unit}-journal.service`,
     journalTimer: `${unit}-journal.timer`,
+    backlog: `${dir}/backlog.sh`,
+    backlogService: `${unit}-backlog.service`,
+    backlogTimer: `${unit}-backlog.timer`,
   }
 }
 

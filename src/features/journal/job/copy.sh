@@ -26,8 +26,9 @@ copy_open() {
   read_name "$newest"
   turn=b copied_last=''
   [ ! -e "$journal/open-copy" ] || read -r turn copied_last <"$journal/open-copy" || :
-  [ "$s_after" != "$s_last" ] && [ "$copied_last" != "$s_last" ] || return 0
+  { [ "$s_after" != "$s_last" ] && [ "$copied_last" != "$s_last" ]; } || [ -e "$journal/uncopied-leases" ] || return 0
   if [ "$turn" = a ]; then turn=b; else turn=a; fi
   copy_beside "$journal/$newest" "$cluster-$cluster_id-open-$turn-$node.journal.gz"
   echo "$turn $s_last" >"$journal/open-copy"
+  rm -f "$journal/uncopied-leases"
 }

@@ -13,6 +13,7 @@ umask 077
 . ../../backups/job/copy.sh
 . ../../backups/job/metrics.sh
 . ./watch.sh
+. ./leases.sh
 . ./copy.sh
 
 fail() { echo "journal failed: $1" >&2; exit 1; }
@@ -27,14 +28,16 @@ find_end() {
   if [ "$newest" ]; then
     last=$s_last
     [ "$last" -le "$target" ] || fail "${from%%=*} has only revision $target, but $journal has $last; to check its data: etcd-deploy status --deep"
-    is_full "$newest" || { [ "$s_after" != "$s_last" ] && [ $((now - s_from)) -ge 3600 ]; } || open=$newest
-    return 0
+    if is_near "$last"; then
+      is_full "$newest" || { [ "$s_after" != "$s_last" ] && [ $((now - s_from)) -ge 3600 ]; } || open=$newest
+      return 0
+    fi
+    echo "this host is $((target - last)) revisions behind, and reading them all would stall the writes of ${from%%=*}" >&2
   fi
   last=$target base=$(newest_good "$folder")
   [ "$base" ] || return 0
   read_info "$folder/$base"
-  # For each thousand revisions that it sends, a member reads all the rest again, and applies no writes meanwhile.
-  if [ "$i_revision" -gt 0 ] && [ "$i_revision" -lt "$target" ] && [ $((target - i_revision)) -le 100000 ]; then last=$i_revision; fi
+  if [ "$i_revision" -gt 0 ] && [ "$i_revision" -lt "$target" ] && is_near "$i_revision"; then last=$i_revision; fi
 }
 
 # On a disk without the data, the reserve has no room for the next backup, which matters more than the journal.
@@ -54,17 +57,24 @@ keep_reserve() {
 save() {
   while [ "$last" -lt "$target" ]; do
     read_changes
+    if [ "$is_too_slow" ]; then
+      echo "${from%%=*} could not send revisions $((last + 1)) to $target in time, and a second attempt would stall it again" >&2
+      open='' last=$target
+      break
+    fi
     [ "$compacted" ] || break
     [ "$compacted" -gt "$last" ] || fail "${from%%=*} has refused the watch from revision $last"
     echo "revisions $((last + 1)) to $compacted were compacted before this host could save them" >&2
     open='' last=$compacted
     [ "$target" -ge "$last" ] || target=$last now_ms=$(date +%s%3N)
   done
+  ask_leases
   now=$((now_ms / 1000)) after=$last began=$now
   if [ "$open" ]; then read_name "$open"; after=$s_after began=$s_from; fi
   {
     if [ "$open" ]; then cat "$journal/$open"; else echo "#journal 1 $cluster_id $after" | gzip; fi
-    if [ "$last" -lt "$target" ]; then print_leases | gzip; cat "$work/changes"; fi
+    [ ! -s "$work/leases" ] || gzip <"$work/leases"
+    [ "$last" = "$target" ] || cat "$work/changes"
     echo "#mark $now_ms $target" | gzip
   } >"$work/new"
   rm -f "$work/changes"
@@ -74,20 +84,29 @@ save() {
   mv "$work/new" "$journal/$newest"
   sync "$journal"
   [ -z "$open" ] || rm -f "$journal/$open"
+  mv -f "$work/unasked" "$journal/unasked-leases"
+  [ ! -s "$work/leases" ] || touch "$journal/uncopied-leases"
   [ "$last" = "$target" ] || echo "saved revisions $((last + 1)) to $target from ${from%%=*}"
 }
 
-# This host cannot know what the others have. Gaps cause at most as many backups as the timer does, so they cannot push out all older ones.
+# This host cannot know what the others have, so each gap of its own starts a backup. That job keeps the disk budget.
 close_gap() {
   gap=$(gap_after_backup "$folder")
   [ "$gap" ] && [ "$(systemctl show "$backup_unit" -p ActiveState)" != ActiveState=activating ] || return 0
-  since=$((now - $(time_of "$journal/backup-started")))
-  [ "${since#-}" -ge "$backup_every" ] || return 0
-  touch "$journal/backup-started"
+  base=$(newest_good "$folder")
+  has_room=$(($(free_in "$directory") >= $(reserve_in "$directory" "$(database_size)") + $(database_size)))
+  # A backup that has failed would fail again in each run, unless the disk has room now.
+  attempt="$gap $base $has_room"
+  if grep -qsxF "$attempt" "$journal/backup-tried" && is_younger "$journal/backup-tried" 600; then return 0; fi
+  echo "$attempt" >"$journal/backup-tried"
+  # Of the backups for gaps, only one in each interval counts for `keep`. So frequent gaps cannot push out the older backups.
+  if ! is_younger "$journal/backup-started" "$backup_every"; then touch "$journal/backup-started"
+  elif [ "$(time_of "$folder/$base.db")" -ge "$(time_of "$journal/backup-started")" ]; then record "$folder/$base" interim=yes; fi
   echo "this host lacks revisions $gap, so it starts a new backup"
   systemctl start --no-block "$backup_unit" || echo "$backup_unit could not be started" >&2
 }
 
+is_younger() { since=$((now - $(time_of "$1"))); [ "${since#-}" -lt "$2" ]; } # file, seconds
 time_of() { stat -c %Y "$1" 2>/dev/null || echo 0; }
 journal_metrics() { # directory of one cluster
   metric=etcd_deploy_host_journal_timestamp_seconds s_to=0

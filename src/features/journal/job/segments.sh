@@ -24,17 +24,17 @@ is_intact() { # directory of one cluster, name
   return 1
 }
 
-# Prints the revisions that lie between the newest good backup and the unbroken end of the journal.
+# Prints the revisions that lie between the newest good backup, or else the first segment, and the unbroken end of the journal.
 gap_after_backup() ( # directory of one cluster
-  base=$(newest_good "$1") start=0 reach=-1
-  [ "$base" ] || return 0
-  read_info "$1/$base"
+  base=$(newest_good "$1") start=0 reach=-1 saved=''
+  if [ "$base" ]; then read_info "$1/$base"; saved=$i_revision; fi
   for segment in $(segments "$1"); do
     read_name "$segment"
-    [ "$s_after" -le "$reach" ] || start=$s_after missing=$((reach < i_revision ? i_revision + 1 : reach + 1))
+    saved=${saved:-$s_after}
+    [ "$s_after" -le "$reach" ] || start=$s_after missing=$((reach < saved ? saved + 1 : reach + 1))
     reach=$s_last
   done
-  [ "$start" -le "$i_revision" ] || echo "$missing to $start"
+  [ "$start" -le "${saved:-0}" ] || echo "$missing to $start"
 )
 
 # Removes the segments between a backup and the next one, and earlier ones that continue no other backup.

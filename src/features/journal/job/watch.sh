@@ -12,13 +12,16 @@ find_member() {
   fail "no member answers: $(cause "$trouble")"
 }
 
-# Reads the revisions after `last` up to `target`. If they are compacted, sets `compacted` instead. The watch begins one revision early,
+# For each thousand revisions that it sends, a member reads all later ones again, and applies no writes meanwhile. lag.ts has the same limit.
+is_near() { [ $((target - $1)) -le 100000 ]; } # revision
+
+# Reads the revisions after `last` up to `target`, or sets `compacted` or `is_too_slow`. The watch begins one revision early,
 # because etcd accepts the revision of its last compaction, but may have removed the deletions in it (etcd-io/etcd#18089).
 read_changes() {
-  count=$((target - last))
+  count=$((target - last)) is_too_slow=''
   # A watch never ends by itself. timeout passes the signal on to all processes of the login, too. The braces keep the shell's report of it out of the log.
   { sh -c 'echo $$; exec "$@"' sh timeout $((60 + count / 100 + $(database_size) / 1024)) "$etcdctl" --endpoints="${from#*=}" \
-    --dial-timeout=3s watch '' --prefix --rev="$last" -w json || :; } </dev/null 2>"$work/errors" |
+    --dial-timeout=3s watch '' --prefix --rev="$last" -w json || echo $? >"$work/code"; } </dev/null 2>"$work/errors" |
     { read -r watch; sed "/\"mod_revision\":${target}[,}]/q" || :; kill "$watch" 2>/dev/null || :; } |
     gzip -1 >"$work/changes" || fail "cannot write to $work"
   # Keys and values are in base64, so they contain none of these characters.
@@ -27,18 +30,8 @@ read_changes() {
   [ -z "$compacted" ] || return 0
   # Each revision has at least one event. Some releases can lose events.
   reached=$(sed -n 's/^"mod_revision"://p' "$work/fields" | uniq | sed -n "/^$((last + 1))\$/,\$p" | sed -n "${count}p")
-  [ "$reached" = "$target" ] ||
-    fail "the watch of ${from%%=*} did not report all revisions from $((last + 1)) to $target: $(cause "$(cat "$work/errors")")"
-}
-
-# Events have no TTL. Each lease costs a call, so this ends after five seconds, and a replay gives the others a default.
-print_leases() {
-  sed -n 's/^"lease"://p' "$work/fields" | sort -ru | while read -r lease; do printf '%016x\n' "$lease"; done >"$work/leases"
-  [ -s "$work/leases" ] && call "$from" 5 lease list || return 0
-  deadline=$(($(date +%s) + 5))
-  for lease in $(printf '%s\n' "$answer" | grep -xFf "$work/leases" | sort -r); do
-    [ "$(date +%s)" -le "$deadline" ] && call "$from" 5 lease timetolive "$lease" -w json || break
-    ttl=$(number granted-ttl)
-    [ "${ttl:-0}" = 0 ] || echo "#lease $lease $ttl"
-  done
+  [ "$reached" != "$target" ] || return 0
+  # A watch that has sent nothing has cost nothing, so the next run tries again.
+  if grep -qsx 124 "$work/code" && [ -s "$work/fields" ]; then is_too_slow=yes; return 0; fi
+  fail "the watch of ${from%%=*} did not report all revisions from $((last + 1)) to $target: $(cause "$(cat "$work/errors")")"
 }

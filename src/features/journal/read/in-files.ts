@@ -1,9 +1,8 @@
 import { readFile, stat } from 'node:fs/promises'
 
-import type { TimeMark } from '../../../etcd/moment.ts'
-import { linesOf, markIn, startIn } from './contents.ts'
+import { markIn, notesIn, startIn } from './contents.ts'
 import { Journal } from './journal.ts'
-import { BrokenSegment, segmentOf, verified, type Segment } from './segment.ts'
+import { BrokenSegment, mostSegmentBytes, segmentOf, verified, type Segment } from './segment.ts'
 
 /** The journal of a cluster among local files, which `copyWith` has made. `onBroken` gets the open and the unpacked segments that cannot be used. */
 export async function journalInFiles(
@@ -25,10 +24,11 @@ export async function journalInFiles(
   }
   return new Journal(segments, {
     bytes: ({ file }) => bytesOf(file),
-    async marks(chosen) {
-      const marks: TimeMark[][] = []
-      for (const { file } of chosen) marks.push((await scan(file)).marks)
-      return marks.flat()
+    async notes(_, chosen, parse) {
+      const found = []
+      for (const segment of chosen)
+        for (const note of (await scan(segment.file)).notes) found.push(parse(note, segment))
+      return found.filter((each) => each !== undefined)
     },
   })
 }
@@ -39,35 +39,36 @@ async function openSegment(
   sizeBytes: number,
   onBroken: (file: string, cause: string) => void,
 ): Promise<Segment | undefined> {
-  const [, clusterId, node] = /[-/]([0-9a-f]{1,16})-open-[ab]-([^/]+)\.journal\.gz$/.exec(file) ?? []
+  const [, clusterId, node] = /[-/]([0-9a-f]{1,16})-open-[ab]-([\w.-]{1,255})\.journal\.gz$/.exec(file) ?? []
   if (clusterId === undefined || node === undefined) return undefined
-  const { after, marks, cause } = await scan(file)
+  const { notes, cause } = await scan(file)
+  const [after, marks] = [startIn(notes[0] ?? ''), notes.flatMap((note) => markIn(note) ?? [])]
   const [first, last] = [marks[0], marks.at(-1)]
   if (cause !== undefined || last === undefined) onBroken(file, cause ?? 'it has no complete run')
-  if (after === undefined || first === undefined || last === undefined) return undefined
+  if (after === undefined || first === undefined || last === undefined || after > last.revision) return undefined
   return { file, node, clusterId, after, last: last.revision, fromMs: first.timeMs, toMs: last.timeMs, sizeBytes }
 }
 
 /** gzip has verified the changes of a run before its mark appears. */
-async function scan(file: string): Promise<{ after: number | undefined; marks: TimeMark[]; cause?: string }> {
-  const marks: TimeMark[] = []
-  let after: number | undefined
+async function scan(file: string): Promise<{ notes: string[]; cause?: string }> {
+  const notes: string[] = []
   try {
-    for await (const line of linesOf(await bytesOf(file))) {
-      after ??= startIn(line)
-      const mark = markIn(line)
-      if (mark !== undefined) marks.push(mark)
-    }
-    return { after, marks }
+    for await (const note of notesIn(await bytesOf(file))) notes.push(note)
+    return { notes }
   } catch (error) {
     if (!(error instanceof BrokenSegment)) throw error
-    return { after, marks, cause: error.message }
+    return { notes, cause: error.message }
   }
 }
 
 async function bytesOf(file: string): Promise<Buffer> {
-  const bytes = await readFile(file).catch((error: Error) => {
-    throw new BrokenSegment(error.message)
-  })
-  return verified(file, bytes)
+  const facts = await stat(file).catch(unreadable)
+  // A pipe or a link to a device would never end.
+  if (!facts.isFile()) throw new BrokenSegment('it is no regular file')
+  if (facts.size > mostSegmentBytes) throw new BrokenSegment('it is too large')
+  return verified(file, await readFile(file).catch(unreadable))
+}
+
+function unreadable(error: Error): never {
+  throw new BrokenSegment(error.message)
 }

@@ -1,7 +1,8 @@
 import { DeployError } from '../../../base/errors.ts'
 import type { KeyEvent } from '../../../etcd/kv/model.ts'
 import type { TimeMark } from '../../../etcd/moment.ts'
-import { eventsIn, leaseIn, linesOf } from './contents.ts'
+import { cleanLine } from '../../../ui/text.ts'
+import { leaseIn, markIn, revisionsIn } from './contents.ts'
 import { BrokenSegment, type Segment, type SegmentStore } from './segment.ts'
 import { spansOf, type Span } from './spans.ts'
 
@@ -10,9 +11,12 @@ export class Journal {
   readonly segments: readonly Segment[]
   /** The ranges of revisions without a gap, the oldest first. */
   readonly spans: readonly Span[]
+  /** The hosts whose segments are unknown. */
+  readonly notAsked: readonly string[]
   readonly #store: SegmentStore
 
-  constructor(segments: readonly Segment[], store: SegmentStore) {
+  constructor(segments: readonly Segment[], store: SegmentStore, notAsked: readonly string[] = []) {
+    this.notAsked = notAsked
     this.segments = segments
     this.spans = spansOf(segments)
     this.#store = store
@@ -20,9 +24,8 @@ export class Journal {
 
   /** Reads the marks around a time or a range of revisions, or all. */
   marks(near?: { timeMs: number } | Span): Promise<TimeMark[]> {
-    if (near === undefined) return this.#store.marks(this.segments)
-    if ('from' in near)
-      return this.#store.marks(this.segments.filter(({ after, last }) => last >= near.from - 1 && after <= near.to))
+    if (near === undefined) return this.#marks(this.segments)
+    if ('from' in near) return this.#marks(this.#touching(near))
     const around = [...Map.groupBy(this.segments, ({ node }) => node).values()].flatMap((own) => {
       // The times in names are rounded down to seconds.
       const earlier = own
@@ -32,23 +35,31 @@ export class Journal {
       const during = own.filter(({ fromMs, toMs }) => fromMs <= near.timeMs && toMs + 1000 > near.timeMs)
       return [...earlier.slice(0, 1), ...during, ...later.slice(0, 1)]
     })
-    return this.#store.marks(around)
+    return this.#marks(around)
+  }
+
+  /** Yields the TTLs that any host has recorded during these revisions. It reads a few segments at a time, the oldest first. */
+  async *leases(span: Span): AsyncGenerator<[id: bigint, ttlS: number][]> {
+    const left = this.#touching(span).toSorted((a, b) => a.fromMs - b.fromMs)
+    while (left.length > 0) yield await this.#store.notes('leases', left.splice(0, 12), leaseIn)
   }
 
   /** Yields whole revisions in their order, `from` and `to` included. If a segment is damaged, that of another host takes its place. */
   async *events(from: number, to: number, onLease?: (id: bigint, ttlS: number) => void): AsyncGenerator<KeyEvent[]> {
     const broken = new Map<Segment, string>()
+    const onNote = (note: string): void => {
+      const lease = leaseIn(note)
+      if (lease !== undefined) onLease?.(...lease)
+    }
     for (let reached = from - 1; reached < to;) {
       const [segment] = this.segments
         .filter((each) => each.after <= reached && reached < each.last && !broken.has(each))
         .toSorted((a, b) => b.last - a.last)
-      if (segment === undefined) throw gapAfter(reached, broken)
+      if (segment === undefined) throw gapAfter(reached, broken, this.notAsked)
       const end = Math.min(to, segment.last)
       try {
-        for await (const line of linesOf(await this.#store.bytes(segment))) {
-          const lease = leaseIn(line)
-          if (lease !== undefined) onLease?.(lease.id, lease.ttlS)
-          const events = eventsIn(line).filter(({ modRevision }) => modRevision > reached && modRevision <= end)
+        for await (const all of revisionsIn(await this.#store.bytes(segment), onNote)) {
+          const events = all.filter(({ modRevision }) => modRevision > reached && modRevision <= end)
           reached = lastOf(events, reached)
           if (events.length > 0) yield events
           if (reached === end) break
@@ -60,6 +71,22 @@ export class Journal {
       }
     }
   }
+
+  #touching({ from, to }: Span): Segment[] {
+    return this.segments.filter(({ after, last }) => last >= from - 1 && after <= to)
+  }
+
+  #marks(segments: readonly Segment[]): Promise<TimeMark[]> {
+    return this.#store.notes('marks', segments, (note, { behindMs = 0 }) => {
+      const mark = markIn(note)
+      return mark && { ...mark, timeMs: mark.timeMs + behindMs }
+    })
+  }
+}
+
+/** The end of a sentence about something that the journal lacks. */
+export function notAskedText(hosts: readonly string[]): string {
+  return hosts.length === 0 ? '' : `; ${hosts.join(', ')} could not be asked`
 }
 
 /** Each revision has at least one event. */
@@ -72,11 +99,12 @@ function lastOf(events: readonly KeyEvent[], before: number): number {
   return last
 }
 
-function gapAfter(reached: number, broken: ReadonlyMap<Segment, string>): DeployError {
+function gapAfter(reached: number, broken: ReadonlyMap<Segment, string>, notAsked: readonly string[]): DeployError {
+  const causes = [...broken].slice(-10).map(([{ file }, cause]) => `${file}: ${cleanLine(cause)}`)
   return new DeployError({
     code: 'journal-gap',
-    message: `the journal has no intact segment with revision ${reached + 1}`,
-    answered: [...broken].map(([{ file }, cause]) => `${file}: ${cause}`).join('\n') || undefined,
+    message: `the journal has no intact segment with revision ${reached + 1}${notAskedText(notAsked)}`,
+    answered: causes.join('\n') || undefined,
     next: [`it is complete up to --revision ${reached}`, 'to see what can be restored: etcd-deploy backup list'],
   })
 }

@@ -7,10 +7,12 @@ if [ "$(systemctl show "$2" -p ActiveState)" = ActiveState=failed ]; then
   cause=$(journalctl -u "$2" -n 8 --no-pager -o cat | sed -n 's/^journal failed: //p' | tail -n 1)
   echo "failed ${cause:-see journalctl -u $2}"
 fi
+directory=$1
+. ../../backups/info/need-readable.sh
 for folder in "$1"/*; do
   [ -d "$folder/journal" ] || continue
   base=$(newest_good "$folder")
   if [ "$base" ]; then read_info "$folder/$base"; echo "backup ${folder##*/} $i_revision"; fi
   [ ! -e "$folder/journal/all-copied" ] || echo "copied ${folder##*/} $(stat -c %Y "$folder/journal/all-copied")"
-  find "$folder/journal" -ignore_readdir_race -maxdepth 1 -name '*.journal.gz' -printf 'segment %s %f\n'
+  find "$folder/journal" -ignore_readdir_race -maxdepth 1 -name '*.journal.gz' -printf 'segment %s %f\n' || exit 1
 done

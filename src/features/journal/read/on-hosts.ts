@@ -4,10 +4,10 @@ import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { Session } from '../../../session/session.ts'
+import { cleanLine } from '../../../ui/text.ts'
 import { secondsText } from '../../../ui/units.ts'
-import { markIn } from './contents.ts'
 import { Journal } from './journal.ts'
-import { BrokenSegment, segmentOf, verified, type Segment, type SegmentStore } from './segment.ts'
+import { BrokenSegment, mostSegmentBytes, segmentOf, verified, type Segment, type SegmentStore } from './segment.ts'
 
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 
@@ -25,7 +25,8 @@ export interface HostJournal {
 
 /** The journal of a cluster on all hosts that can be reached. Without `backup.journal`, it is empty. */
 export async function openJournal(session: Context & Pick<Session, 'emit'>, clusterId: string): Promise<Journal> {
-  const segments = (await readSegments(session)).filter((segment) => segment.clusterId === clusterId)
+  const hosts = await readAndWarn(session)
+  const segments = hosts.flatMap((host) => host.segments).filter((segment) => segment.clusterId === clusterId)
   for (const [host, behindMs = 0] of new Map(segments.map((each) => [each.node, each.behindMs])))
     if (behindMs > 2000)
       session.emit({
@@ -34,15 +35,26 @@ export async function openJournal(session: Context & Pick<Session, 'emit'>, clus
         code: 'clocks-differ',
         message: `its clock is ${secondsText(behindMs)} behind the controller's, so the times in its journal count as that much later`,
       })
-  return new Journal(segments, storeOf(session))
+  return new Journal(segments, storeOf(session), notAskedOf(session.cluster, session.connections.keys(), hosts))
 }
 
 /** Warns about hosts whose journal cannot be listed. */
 export async function readSegments(session: Context & Pick<Session, 'emit'>): Promise<Segment[]> {
+  return (await readAndWarn(session)).flatMap(({ segments }) => segments)
+}
+
+/** The hosts that were not reached, or whose journal could not be listed. */
+export function notAskedOf({ backup }: Cluster, names: Iterable<string>, hosts: readonly HostJournal[]): string[] {
+  const isListed = (name: string): boolean =>
+    hosts.some(({ host, notListed }) => host === name && notListed === undefined)
+  return backup?.journalS === undefined ? [] : [...names].filter((name) => !isListed(name))
+}
+
+async function readAndWarn(session: Context & Pick<Session, 'emit'>): Promise<HostJournal[]> {
   const hosts = await readHostJournals(session)
   for (const { host, notListed } of hosts)
     if (notListed !== undefined) session.emit({ type: 'warning', host, message: notListedText(notListed) })
-  return hosts.flatMap(({ segments }) => segments)
+  return hosts
 }
 
 export function notListedText(cause: string): string {
@@ -62,7 +74,7 @@ export function readHostJournals(context: Context): Promise<HostJournal[]> {
       )
       return {
         ...parseListing(host, stdout, askedMs),
-        ...(code !== 0 && { notListed: stderr.trim().split('\n').at(-1) ?? '' }),
+        ...(code !== 0 && { notListed: cleanLine(stderr.trim().split('\n').at(-1) ?? '') }),
       }
     }),
   )
@@ -87,10 +99,14 @@ export function asResult(signal: AbortSignal): (error: unknown) => { code: numbe
 /** Parses the output of list.sh. With a slow clock, a revision seems older than it is, so `--at` could choose one after the mistake. */
 export function parseListing(host: string, output: string, askedMs = 0): HostJournal {
   const behindMs = Math.max(0, askedMs - Number(/^clock (\d{13})$/m.exec(output)?.[1] ?? askedMs))
-  const lines = (kind: string): string[][] =>
-    [...output.matchAll(new RegExp(`^${kind} (\\S+) (\\S+)$`, 'gm'))].map((match) => match.slice(1))
-  const numbers = (kind: string) => new Map(lines(kind).map(([id = '', number]) => [id, Number(number)]))
-  const segments = lines('segment').flatMap(([size, name = '']) => segmentOf(name, Number(size)) ?? [])
+  const lines = (pattern: string): string[][] =>
+    [...output.matchAll(new RegExp(`^${pattern}$`, 'gm'))].map((match) => match.slice(1))
+  const numbers = (kind: string) =>
+    new Map(lines(`${kind} ([0-9a-f]{1,16}) (\\d{1,15})`).map(([id = '', number]) => [id, Number(number)]))
+  const segments = lines('segment (\\d{1,12}) ([0-9a-f][\\w.-]{1,254})').flatMap(
+    ([size, name = '']) => segmentOf(name, Number(size)) ?? [],
+  )
+  const failed = /^failed (.{0,500})/m.exec(output)?.[1]
   return {
     host,
     // The node may have had another name.
@@ -103,13 +119,13 @@ export function parseListing(host: string, output: string, askedMs = 0): HostJou
     })),
     backups: numbers('backup'),
     copiedS: numbers('copied'),
-    failed: /^failed (.*)$/m.exec(output)?.[1],
+    failed: failed && cleanLine(failed),
   }
 }
 
 function storeOf({ cluster, connections, signal }: Context): SegmentStore {
   const send = (
-    what: 'bytes' | 'marks',
+    what: 'bytes' | 'marks' | 'leases',
     first: Segment,
     all: readonly Segment[],
     stdoutTo?: (chunk: Uint8Array) => void,
@@ -127,20 +143,24 @@ function storeOf({ cluster, connections, signal }: Context): SegmentStore {
   return {
     async bytes(segment) {
       const chunks: Buffer[] = []
-      const { code, stderr } = await send('bytes', segment, [segment], (chunk) => chunks.push(Buffer.from(chunk)))
+      let sizeBytes = 0
+      const { code, stderr } = await send('bytes', segment, [segment], (chunk) => {
+        if ((sizeBytes += chunk.length) > mostSegmentBytes) throw new BrokenSegment('it is too large')
+        chunks.push(Buffer.from(chunk))
+      })
       if (code !== 0) throw new BrokenSegment(stderr.trim())
       const output = Buffer.concat(chunks)
-      const end = output.indexOf('\n')
-      return verified(output.toString('utf8', 0, end), output.subarray(end + 1))
+      const end = output.subarray(0, 256).indexOf('\n')
+      const name = output.toString('utf8', 0, Math.max(0, end))
+      if (segmentOf(name, 0)?.after !== segment.after) throw new BrokenSegment('its host has sent another file')
+      return verified(name, output.subarray(end + 1))
     },
-    async marks(segments) {
-      const ofHosts = [...Map.groupBy(segments, ({ node }) => node).values()]
-      const marksOf = async (first: Segment, own: readonly Segment[]) => {
-        const { stdout } = await send('marks', first, own)
-        const marks = stdout.split('\n').flatMap((line) => markIn(line) ?? [])
-        return marks.map(({ timeMs, revision }) => ({ timeMs: timeMs + (first.behindMs ?? 0), revision }))
-      }
-      return (await Promise.all(ofHosts.flatMap((own) => (own[0] ? [marksOf(own[0], own)] : [])))).flat()
+    async notes(kind, segments, parse) {
+      const ofHosts = [...Map.groupBy(segments, ({ node }) => node).values()].map(async (own) => {
+        const [first] = own
+        return first ? (await send(kind, first, own)).stdout.split('\n').map((line) => parse(line, first)) : []
+      })
+      return (await Promise.all(ofHosts)).flat().filter((each) => each !== undefined)
     },
   }
 }

@@ -1,7 +1,5 @@
 import { createHash } from 'node:crypto'
 
-import type { TimeMark } from '../../../etcd/moment.ts'
-
 /** A file of the journal. job/segments.sh reads the same names. */
 export interface Segment {
   /** On a host, its name. In a directory of copies, its path. */
@@ -24,20 +22,27 @@ export interface Segment {
 export interface SegmentStore {
   /** Throws `BrokenSegment`. */
   bytes(segment: Segment): Promise<Buffer>
-  /** Leaves out what cannot be read. */
-  marks(segments: readonly Segment[]): Promise<TimeMark[]>
+  /** Parses the lines of one kind. Leaves out what cannot be read. */
+  notes<T>(
+    kind: 'marks' | 'leases',
+    segments: readonly Segment[],
+    parse: (note: string, of: Segment) => T | undefined,
+  ): Promise<T[]>
 }
+
+/** The controller holds a segment in memory. A host closes one at 4 MiB, but a single run can add the size of a database. */
+export const mostSegmentBytes = 2 ** 31 - 1
 
 /** A segment cannot be read, is damaged or lacks revisions. The message says why. */
 export class BrokenSegment extends Error {}
 
 /** The name of a copy begins with the name of the cluster. */
 const named =
-  /(?:^|[-/])([0-9a-f]{1,16})-(\d{1,15})-(\d{1,15})-(\d{1,11})-(\d{1,11})-([0-9a-f]{16})-([^/]+)\.journal\.gz$/
+  /(?:^|[-/])([0-9a-f]{1,16})-(\d{1,15})-(\d{1,15})-(\d{1,11})-(\d{1,11})-([0-9a-f]{16})-([\w.-]{1,255})\.journal\.gz$/
 
 export function segmentOf(file: string, sizeBytes: number): Segment | undefined {
   const [, clusterId, after, last, from, to, , node] = named.exec(file) ?? []
-  if (clusterId === undefined || node === undefined) return undefined
+  if (clusterId === undefined || node === undefined || Number(after) > Number(last)) return undefined
   const [fromMs, toMs] = [1000 * Number(from), 1000 * Number(to)]
   return { file, node, clusterId, after: Number(after), last: Number(last), fromMs, toMs, sizeBytes }
 }

@@ -67,5 +67,5 @@ export function restorableSpans(backups: readonly Backup[], all: readonly Segmen
 /** The last time at which the cluster had this revision, if a segment ends with it. */
 export function timeOfEnd(segments: readonly Segment[], revision: number): number | undefined {
   const times = segments.filter(({ last }) => last === revision).map(({ toMs }) => toMs)
-  return times.length === 0 ? undefined : Math.max(...times)
+  return times.length === 0 ? undefined : times.reduce((a, b) => Math.max(a, b))
 }

@@ -1,7 +1,7 @@
 import type { TimeMark } from '../../../etcd/moment.ts'
 import type { Session } from '../../../session/session.ts'
-import { markOfBackup, readBackups, type BackupJson } from '../../backups/api.ts'
-import { openJournal, reachFrom, type Journal } from '../../journal/api.ts'
+import { markOfBackup, readListing, type BackupJson } from '../../backups/api.ts'
+import { notAskedText, openJournal, reachFrom, type Journal } from '../../journal/api.ts'
 
 /** What the hosts keep besides etcd's history. */
 export interface Archive {
@@ -10,18 +10,22 @@ export interface Archive {
   /** Those from before a restore or recovery. Their revisions say nothing about this cluster. */
   earlierBackups: BackupJson[]
   journal: Journal
+  /** The end of a sentence about something that the hosts lack. It lists those that could not be asked. */
+  doubt: string
 }
 
 export async function readArchive(session: Session, clusterId: string): Promise<Archive> {
-  const [all = [], journal] = await Promise.all([
-    session.cluster.backup && readBackups(session),
+  const [listing, journal] = await Promise.all([
+    session.cluster.backup && readListing(session),
     openJournal(session, clusterId),
   ])
+  const { backups: all = [], unread = [] } = listing ?? {}
   const good = all.filter(({ suspect }) => suspect === null)
   return {
     backups: good.filter((backup) => backup.clusterId === clusterId),
     earlierBackups: good.filter((backup) => backup.clusterId !== clusterId),
     journal,
+    doubt: notAskedText([...new Set([...unread.map(({ host }) => host), ...journal.notAsked])]),
   }
 }
 

@@ -26,11 +26,15 @@ export function findPast(search: Search, wanted: Wanted): Promise<Past> {
   return wanted.kind === 'time' ? atTime(search, wanted.timeMs) : atRevision(search, wanted.revision)
 }
 
-export function timeUnknown(search: Pick<Search, 'prefix' | 'range' | 'options'>, timeMs: number): DeployError {
+export function timeUnknown(
+  search: Pick<Search, 'prefix' | 'range' | 'options'>,
+  timeMs: number,
+  { doubt }: Archive,
+): DeployError {
   const log = `etcd-deploy keys log${selectionArguments(search)}${namedInventory(search.options)}`
   return refusedError({
     code: 'time-unknown',
-    message: `no revision is known for ${timeText(timeMs)}: etcd's history has no times, and no backup or journal is older`,
+    message: `no revision is known for ${timeText(timeMs)}: etcd's history has no times, and no backup or journal is older${doubt}`,
     next: [`find the revision before the change: ${log}`, 'then give that revision instead of the time'],
   })
 }
@@ -61,7 +65,7 @@ async function atRevision(search: Search, revision: number): Promise<Past> {
   const earlier = archive.backups.find((backup) => backup.revision < revision)
   throw refusedError({
     code: 'moment-not-restorable',
-    message: `etcd has compacted revision ${revision}, and no backup or journal has it`,
+    message: `etcd has compacted revision ${revision}, and no backup or journal has it${archive.doubt}`,
     next:
       earlier === undefined
         ? 'if you have a snapshot, give it with --from FILE instead of --revision'
@@ -94,7 +98,7 @@ async function atTime(search: Search, timeMs: number): Promise<Past> {
     const mark = markBefore(marksOf([backup]), timeMs)
     if (mark !== undefined) return marked(await readBackup(session, backup, undefined, search), mark)
   }
-  if (best === undefined) throw timeUnknown(search, timeMs)
+  if (best === undefined) throw timeUnknown(search, timeMs, archive)
   return marked(await atRevision(search, best.revision), best)
 }
 

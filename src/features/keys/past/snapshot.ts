@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { resolve } from 'node:path'
 
-import { DeployError, exitCode, usageError } from '../../../base/errors.ts'
+import { DeployError, exitCode } from '../../../base/errors.ts'
 import { task, type OnProgress } from '../../../engine/task.ts'
 import type { KeyRange } from '../../../etcd/kv/model.ts'
 import { bytesOf } from '../../../etcd/snapshot/file-bytes.ts'
@@ -12,7 +12,7 @@ import { withSnapshotFile } from '../../../etcd/snapshot/snapshot-file.ts'
 import { snapshotStatus, type ReadOptions } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { Session } from '../../../session/session.ts'
 import { claimPart } from '../../../session/transfer/part-files.ts'
-import { fetchBackup, readBackups, unpackedSnapshot, type BackupJson } from '../../backups/api.ts'
+import { fetchBackup, findBackup, unpackedSnapshot, type BackupJson } from '../../backups/api.ts'
 import type { NewSpool } from '../spools.ts'
 import type { Past, Wanted } from './model.ts'
 import { memberIdsIn } from './origin.ts'
@@ -37,9 +37,7 @@ export async function readFrom(session: Session, wanted: From, reading: Reading)
     return task(session.emit, { id: 'file', what: `read ${wanted.from}` }, (onProgress) =>
       readFile(wanted, reading, { onProgress, signal: session.signal }),
     )
-  const backup = (await readBackups(session)).find(({ name }) => name === wanted.from.replace(/\.db$/, ''))
-  if (backup === undefined)
-    throw usageError(`no host has a backup ${wanted.from}`, 'to see all backups: etcd-deploy backup list')
+  const backup = await findBackup(session, wanted.from)
   if (backup.suspect !== null)
     session.emit({ type: 'warning', host: backup.host, message: `${backup.name} is suspect: ${backup.suspect}` })
   return readBackup(session, backup, wanted.revision, reading)

@@ -43,6 +43,7 @@ export async function applyPlan(
     const { code, message, host, tried, answered, next } = error
     throw new DeployError({ code, message, host, tried, answered, next: [...next, ...ways], cause: error })
   })
+  session.emit({ type: 'note', message: `${keysText(written)} written`, ...(written > 0 && { stateChanged: true }) })
   if (tooLarge.length > 0)
     throw new DeployError({
       message: `etcd rejects ${keysText(tooLarge.length)} as too large; ${keysText(written)} written`,
@@ -50,7 +51,6 @@ export async function applyPlan(
       next: ['raise the setting max-request-bytes, then: etcd-deploy up', ...ways],
     })
   await file.finish()
-  session.emit({ type: 'note', message: `${keysText(written)} written`, ...(written > 0 && { stateChanged: true }) })
   if (conflicts.length > 0) {
     const message = `other clients have written ${keysText(conflicts.length)} meanwhile, and their writes stay:`
     session.emit({ type: 'note', message, lines: listed(conflicts).map((line) => `  ${line}`) })
@@ -87,6 +87,8 @@ async function asChange({ emit, signal }: Session, member: Member, { file, previ
     return written
   } finally {
     emit({ type: 'change-end', ...change, outcome, durationMs: Math.round(performance.now() - begunMs) })
+    // A transaction whose answer was lost may have been applied, so the exact number is unknown.
+    if (outcome === 'failed') emit({ type: 'note', message: 'a part of the keys may be written', stateChanged: true })
   }
 }
 

@@ -1,3 +1,4 @@
+import { DeployError } from '../../../base/errors.ts'
 import { compareVersions } from '../../../etcd/releases/versions.ts'
 import { pushedVersion } from '../../../observe/pushed-binaries.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
@@ -19,6 +20,7 @@ export async function expectedData(
   const survivors = usable.filter(({ kind, data }) => kind === 'survivor' && data === undefined).map(({ name }) => name)
   const [first] = usable
   if (survivors.length === 0 && first !== undefined) return readable(session, first)
+  await replayIfNewest(session, usable)
   const hosts = survivors.flatMap((name) => reached(observed, name) ?? [])
   const versions = hosts.flatMap((on) => on.etcd?.status?.version ?? pushedVersion(session.cluster, on) ?? [])
   return {
@@ -27,4 +29,15 @@ export async function expectedData(
     clusterVersion: versions.toSorted(compareVersions)[0] ?? null,
     authEnabled: hosts.some(({ etcd }) => etcd?.refusesReads === true && (etcd.status?.errors ?? []).length === 0),
   }
+}
+
+/** The warnings of a replay belong before the question. Its failure matters only if it is chosen, and is reported then. */
+async function replayIfNewest(session: Session, sources: readonly Found[]): Promise<void> {
+  const replay = sources.find(({ point }) => point?.replay !== undefined)
+  if (replay === undefined) return
+  if (sources.some(({ kind, revision = 0 }) => kind === 'survivor' && revision >= (replay.revision ?? 0))) return
+  await readable(session, replay).catch((error: unknown) => {
+    if (session.signal.aborted || !(error instanceof DeployError)) throw error
+    delete replay.data
+  })
 }

@@ -66,6 +66,8 @@ async function choose(
   for (const source of sources)
     emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${sourceText(source)}` })
   for (const name of onHosts ? [] : names) if (name !== chosen.name) rmSync(copyOf(name))
+  for (const { name, point, data: unused } of sources)
+    if (name !== chosen.name && point?.replay !== undefined && unused !== undefined) rmSync(unused.file)
   const data = chosen.data ?? (await readable(session, chosen))
   const problems = await checkRestore(session, data)
   if (names.length > 0 && problems.some(({ warning }) => warning !== true))

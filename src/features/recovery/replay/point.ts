@@ -3,7 +3,15 @@ import { markBefore, markText, timeText, type Moment, type TimeMark } from '../.
 import type { Session } from '../../../session/session.ts'
 import { bytesText, countText, secondsText } from '../../../ui/units.ts'
 import { markOfBackup, spansText, type BackupJson } from '../../backups/api.ts'
-import { reachFrom, replaySeconds, restorableSpans, saveJournal, timeOfEnd, type Journal } from '../../journal/api.ts'
+import {
+  notAskedText,
+  reachFrom,
+  replaySeconds,
+  restorableSpans,
+  saveJournal,
+  timeOfEnd,
+  type Journal,
+} from '../../journal/api.ts'
 import { isLarge } from '../on-hosts/stays-on-hosts.ts'
 import { chooseBackup, newestOf, type BackupChoice } from '../snapshot/newest-backup.ts'
 import type { Archive } from './archive.ts'
@@ -82,7 +90,7 @@ export async function allAfter({ emit }: Session, archive: Archive, backup: Back
     emit({
       type: 'warning',
       code: 'journal-gap',
-      message: `the journal lacks revision ${revision + 1}, so the later writes up to revision ${beyond} cannot be restored`,
+      message: `the journal lacks revision ${revision + 1}, so the later writes up to revision ${beyond} cannot be restored${notAskedText(journal.notAsked)}`,
     })
   return revision > backup.revision ? { journal, revision, timeMs: timeOfEnd(journal.segments, revision) } : undefined
 }
@@ -157,7 +165,7 @@ function noWay(session: Session, archive: Archive, journal: Journal, clusterId: 
   const hasJournal = archive.copies !== undefined || session.cluster.backup?.journalS !== undefined
   return refusedError({
     code: 'moment-not-restorable',
-    message: `no backup and journal lead to ${what}`,
+    message: `no backup and journal lead to ${what}${notAskedText(journal.notAsked)}`,
     tried: 'find the spans of time that can be restored',
     answered: spansText(restorableSpans(archive.backups, journal.segments)).join('\n') || 'only the backups themselves',
     next: [

@@ -7,31 +7,37 @@ import { task } from '../../../engine/task.ts'
 import { presentKeysHashOf } from '../../../etcd/snapshot/continued-file.ts'
 import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { Session } from '../../../session/session.ts'
+import { cleanLine } from '../../../ui/text.ts'
 import { countText } from '../../../ui/units.ts'
 import type { BackupJson } from '../../backups/api.ts'
-import { defaultTtlS, reachFrom, replayJournal, type Journal } from '../../journal/api.ts'
+import { reachFrom, replayJournal, type Guess, type Journal, type TtlSources } from '../../journal/api.ts'
 import { readSnapshot, revisionOf } from '../restore/data.ts'
 import type { Archive } from './archive.ts'
 import type { Point, Replayed } from './point.ts'
+import { ttlSources } from './ttl-sources.ts'
 
 /** Makes a snapshot of a backup and its journal. It stays in the directory for snapshots, as a resumed restore needs it. */
 async function replayed(
   session: Session,
-  { archive, backup }: Point,
+  point: Point,
   replay: Replayed,
-  file = join(session.state.snapshotFolder(), `${backup.name}-to-${replay.revision}.db`),
+  file = join(session.state.snapshotFolder(), `${point.backup.name}-to-${replay.revision}.db`),
 ): Promise<SnapshotToRestore> {
   const { cluster, emit } = session
-  const defaults = await replayInto(session, archive, backup, { ...replay, file }).catch((error: unknown) => {
+  const { archive, backup } = point
+  const sources = ttlSources(session, point, replay.revision, testPath(session))
+  const guesses = await replayInto(session, archive, backup, { ...replay, file, sources }).catch((error: unknown) => {
     if (error instanceof DeployError && error.code.startsWith('journal-'))
       error.next.push('for the backup alone, without --at and --revision: add --no-journal')
     throw error
   })
   const snapshot = await readSnapshot(session, file)
-  if (defaults > 0)
+  if (guesses.length > 0)
     emit({
-      type: 'note',
-      message: `the journal has no TTL for ${countText(defaults, 'lease')}, so ${defaultTtlS} s are used`,
+      type: 'warning',
+      code: 'ttl-guessed',
+      message: guessesText(guesses),
+      next: ['after the restore, let the clients write these keys again with new leases'],
     })
   if (snapshot.authEnabled === true || cluster.auth !== undefined)
     emit({
@@ -42,7 +48,21 @@ async function replayed(
   return snapshot
 }
 
-/** A name for a replay that is only tested. */
+function guessesText(guesses: readonly Guess[]): string {
+  const keysIn = (some: readonly Guess[]): string =>
+    countText(
+      some.reduce((sum, { keys }) => sum + keys, 0),
+      'key',
+    )
+  const listed = guesses.slice(0, 8).map((guess) => {
+    const { prefix, leastS, mostS } = guess
+    return `${keysIn([guess])} under ${cleanLine(prefix, 80)} (${leastS === mostS ? '' : `${leastS} to `}${mostS} s)`
+  })
+  if (guesses.length > 8) listed.push(`${keysIn(guesses.slice(8))} elsewhere`)
+  return `the TTL of ${keysIn(guesses)} is unknown, so they may expire too early or too late; the guesses: ${listed.join(', ')}`
+}
+
+/** A name for a file that is deleted after its use. */
 export function testPath({ state }: Session): string {
   return join(state.snapshotFolder(), `replay.test-${randomBytes(4).toString('hex')}.db`)
 }
@@ -101,12 +121,16 @@ function replayInto(
   { emit, signal }: Session,
   archive: Archive,
   backup: BackupJson,
-  { journal, revision, file }: Omit<Replayed, 'timeMs'> & { file: string },
-): Promise<number> {
+  replay: Omit<Replayed, 'timeMs'> & { file: string; sources?: TtlSources },
+): Promise<Guess[]> {
   return archive.withFile(backup, (snapshot) =>
-    task(emit, { id: 'replay', what: `replay the journal up to revision ${revision}` }, (onProgress) => {
-      const base = { file: snapshot.file, revision: revisionOf(snapshot) || backup.revision }
-      return replayJournal({ base, journal, revision, file, signal, onProgress })
+    task(emit, { id: 'replay', what: `replay the journal up to revision ${replay.revision}` }, (onProgress) => {
+      const base = {
+        file: snapshot.file,
+        revision: revisionOf(snapshot) || backup.revision,
+        timeMs: Date.parse(backup.time),
+      }
+      return replayJournal({ ...replay, base, signal, onProgress })
     }),
   )
 }

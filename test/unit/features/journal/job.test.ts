@@ -1,8 +1,17 @@
-import { appendFileSync, readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Journal } from '../../../../src/features/journal/api.ts'
-import { replayJournal } from '../../../../src/features/journal/api.ts'
+import { mostRevisionsBehind, replayJournal } from '../../../../src/features/journal/api.ts'
 import { someReleases, startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
 import { putPrograms } from '../../steps/local-script.ts'
 import { localHost } from './local-host.ts'
@@ -98,16 +107,63 @@ describe.skipIf(release === undefined)('the script of the journal, with a real e
     expect(readdirSync(etcd.folder).filter((name) => /out\.db|etcd-deploy/.test(name))).toEqual([])
   })
 
-  test('a compaction of saved revisions is no gap, that of one more is, and only the first gap starts a backup', async () => {
+  test('a compaction of saved revisions is no gap, that of one more is, and each gap starts one backup', async () => {
     await saveAfter('compact 6', 'put a 6')
     expect(host.startedBackups()).toBe(0)
     expect(await saveAfter('del a', 'compact --physical 8', 'put a 7')).toContain('lacks revisions 8 to 8')
-    await saveAfter('put a 8', 'compact 10')
+    await saveAfter()
     expect(host.startedBackups()).toBe(1)
+    const { file } = await host.backUp()
+    await saveAfter('put a 8', 'compact 10')
+    expect(host.startedBackups()).toBe(2)
+    expect(readFileSync(file.replace(/db$/, 'info'), 'utf8')).toContain('interim=yes')
+    rmSync(file)
     expect((await host.copied()).spans).toEqual([
       { from: 2, to: 7 },
       { from: 9, to: 9 },
     ])
+  })
+
+  test('a backup that has closed no gap is repeated as soon as the disk has room for it', async () => {
+    const limited = await localHost(etcd, 'small', (text) => text.replace(/^keep_reserve$|^ {2}keep_reserve$/gm, ''))
+    await putPrograms(limited.home, { df: 'echo; echo disk 1 1 2048 1% /' })
+    await limited.run()
+    await etcd.etcdctl('put', 'a', 'lost')
+    await etcd.etcdctl('compact', '11')
+    for (const _ of [1, 2]) await limited.run()
+    expect(limited.startedBackups()).toBe(1)
+    rmSync(join(limited.home, 'df'))
+    await limited.run()
+    expect(limited.startedBackups()).toBe(2)
+  })
+
+  test('a host that is too far behind begins at its backup if that is near, or else at the present', async () => {
+    const behind = await localHost(etcd, 'behind', (text) => text.replace(`-le ${mostRevisionsBehind} `, '-le 2 '))
+    const runAfter = async (writes: number): Promise<string[]> => {
+      for (let count = 0; count < writes; count++) await etcd.etcdctl('put', 'a', 'far')
+      expect(await behind.run()).toMatchObject({ code: 0 })
+      return behind.segments().map((name) => name.split('-').slice(1, 3).join('-'))
+    }
+    await runAfter(0)
+    expect(await runAfter(2)).toEqual(['11-13'])
+    expect(await runAfter(3)).toEqual(['11-13', '16-16'])
+    expect(behind.startedBackups()).toBe(1)
+    for (const _ of [1, 2]) await etcd.etcdctl('put', 'a', 'far')
+    await behind.backUp()
+    expect(await runAfter(1)).toEqual(['11-13', '16-16', '18-19'])
+    expect(behind.startedBackups()).toBe(1)
+  })
+
+  test('a watch that runs out of time is not repeated', async () => {
+    const slow = await localHost(etcd, 'slow', (text) =>
+      text
+        .replace('timeout $((60 + count', 'timeout $((5 + count')
+        .replace('count=$((target - last))', 'target=$((target + 1)) count=$((target - last))'),
+    )
+    await slow.run()
+    await etcd.etcdctl('put', 'a', 'slow')
+    expect(await slow.run()).toMatchObject({ code: 0, stderr: expect.stringContaining('could not send revisions') })
+    expect(slow.startedBackups()).toBe(1)
   })
 
   test('a full disk stops the journal, but loses nothing', async () => {

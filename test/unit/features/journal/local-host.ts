@@ -10,8 +10,8 @@ import { putPrograms } from '../../steps/local-script.ts'
 
 const script = shellFile(import.meta.url, '../../../../src/features/journal/job/save.sh')
 
-/** A host that runs the real script of the journal against an etcd on loopback. Only systemctl is replaced. */
-export async function localHost(etcd: LocalEtcd, node = 'node1') {
+/** A host that runs the real script of the journal against an etcd on loopback. Only systemctl is replaced. `edit` lowers its limits. */
+export async function localHost(etcd: LocalEtcd, node = 'node1', edit = (text: string) => text) {
   const [home, copies] = [join(etcd.folder, node), join(etcd.folder, 'copies')]
   const kv = etcd.client()
   const { clusterId } = await kv.head()
@@ -33,7 +33,7 @@ export async function localHost(etcd: LocalEtcd, node = 'node1') {
     backup_unit: 'etcd-backup.service',
   })
   writeFileSync(join(home, 'settings'), `${settings}copy_with() { quietly cp "$file" ${copies}/; }\n`)
-  writeFileSync(join(home, 'journal.sh'), script)
+  writeFileSync(join(home, 'journal.sh'), edit(script))
   writeFileSync(join(home, 'started'), '')
   await putPrograms(home, { systemctl: `[ "$1" != start ] || echo "$3" >>${home}/started` })
   return {

@@ -87,7 +87,7 @@ test.for(releases)(
     expect(journal.spans).toEqual([{ from: 2, to: last.revision }])
     const replay = async (base: (typeof backups)[0], revision: number): Promise<string> => {
       const file = join(etcd.folder, `${base.revision}-to-${revision}.db`)
-      expect(await replayJournal({ base, journal, revision, file, signal })).toBe(0)
+      expect(await replayJournal({ base, journal, revision, file, signal })).toEqual([])
       return file
     }
 
@@ -148,12 +148,14 @@ test.for(ends)(
     expect(await host.run()).toMatchObject({ code: 0 })
 
     const file = join(etcd.folder, 'replayed.db')
-    expect(await replayJournal({ base, journal: await host.copied(), revision, file, signal })).toBe(1)
+    expect(await replayJournal({ base, journal: await host.copied(), revision, file, signal })).toMatchObject([
+      { prefix: 'leased', keys: 1 },
+    ])
     expect(await presentKeysHashOf(file, signal)).toBe(await presentKeysHashOf(later, signal))
     const copy = await restored(etcd, tarball, file)
     expect(await hashOf(copy)).toBe((await keysHashOf(file))?.hash)
     expect(await copy.etcdctl('role', 'list')).toBe('reader\n')
-    expect(await copy.etcdctl('lease', 'timetolive', '7', '--keys')).toMatch(/TTL\(60s\).*\[leased\]/)
+    expect(await copy.etcdctl('lease', 'timetolive', '7', '--keys')).toMatch(/TTL\([1-6]?\ds\).*\[leased\]/)
     expect(await copy.etcdctl('del', 'k', '--prefix')).toBe('4500\n')
     await copy.etcdctl('compact', '--physical', String(revision + 1))
     await copy.etcdctl('snapshot', 'save', join(etcd.folder, 'changed.db'))

@@ -54,9 +54,23 @@ test.each<[string, string[][], object, number]>([
 })
 
 test('a new timer has time for its first run, and one failed run is only a warning', () => {
-  const status = statusWith([['failed no member answers']], 60)
+  const status = statusWith([['failed no member answers'], [], []], 60)
   expect(status).toMatchObject({ exitCode: 0, warnings: [{ host: 'node1', code: 'journal-failed' }] })
   expect(statusText(status, { colors: noColors, columns: 100 })).toContain('no journal of this cluster yet')
+})
+
+test('a journal that could not be read is unknown, and neither absent nor late', () => {
+  const hosts = of.nodes.map(({ name }) => ({ ...parseListing(name, ''), notListed: 'sudo has rejected the password' }))
+  const status = statusOf(reading({}, { cluster: of, ofSections: new Map([[journalSection, hosts]]), now }))
+  expect(status.journal).toMatchObject({ lags: false, copyLags: false, notAsked: ['node1', 'node2', 'node3'] })
+  expect(journalSection.summary?.(status)).toBe('journal unknown; node1, node2, node3 could not be asked')
+  expect(journalSection.metrics?.[0]?.samples(status)).toEqual([])
+})
+
+test('a silent host may have the only journal, or the revisions of a gap', () => {
+  expect(journalSection.summary?.(statusWith([[], []]))).toBe('journal unknown; node3 could not be asked')
+  const status = statusWith([[`backup ${id} 3`, segment('1-5', 99), segment('8-9', 1), copied], []])
+  expect(journalSection.lines(status, noColors)[0]).toMatch(/lacks revisions 6 to 8.*node3 could not be asked/)
 })
 
 test('without the journal, status has no such key', () => {

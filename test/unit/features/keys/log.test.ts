@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
-import type { KeyEvent } from '../../../../src/etcd/kv/model.ts'
+import { KvError } from '../../../../src/etcd/kv/errors.ts'
+import { allKeys, type KeyEvent } from '../../../../src/etcd/kv/model.ts'
 import { changesIn, mostTelling, withBursts } from '../../../../src/features/keys/log/changes.ts'
 import { changeJson } from '../../../../src/features/keys/log/command.ts'
+import { readChanges } from '../../../../src/features/keys/log/read.ts'
 import { logText } from '../../../../src/features/keys/log/text.ts'
 import { colorsOf } from '../../../../src/ui/colors.ts'
 
@@ -63,4 +65,30 @@ test('the text has the times of the marks around a change, and the command for t
   expect(text).toMatch(/9 +after 2026-03-01 14:08:00/)
   expect(text).toContain('compacted the revisions 2 to 3')
   expect(text).toMatch(/etcd-deploy keys diff \/apisix\/ --revision 6$/)
+})
+
+// prettier-ignore
+test.each<[string, { from: number; compacted: number; spans: { from: number; to: number }[] }, number[]]>([
+  ['a short history', { from: 400_001, compacted: 0, spans: [] }, []],
+  ['a long history', { from: 400_000, compacted: 0, spans: [] }, [400_000]],
+  ['a long one that is compacted', { from: 2, compacted: 450_000, spans: [] }, []],
+  ['a long rest after a compaction', { from: 2, compacted: 1000, spans: [] }, [1001]],
+  ['one that the journal has', { from: 2, compacted: 0, spans: [{ from: 2, to: 499_000 }] }, []],
+  ['a small gap far back', { from: 2, compacted: 0, spans: [{ from: 2, to: 9 }, { from: 20, to: 499_000 }] }, [10]],
+])('asks only before a watch that stalls the member: %s', async (_, { from, compacted, spans }, expected) => {
+  const refuseOld = (revision = 0): void => {
+    if (revision < compacted) throw new KvError({ host: 'node1', tried: '', answered: '', reason: 'compacted', compacted })
+  }
+  async function* events(first: number, last: number): AsyncGenerator<KeyEvent[]> {
+    refuseOld(first)
+    yield [event(last, 'put', 'a')]
+  }
+  const range = async (_range: unknown, options?: { revision?: number | undefined }) => {
+    refuseOld(options?.revision)
+    return { revision: 500_000, clusterId: 'a', kvs: [], more: false, count: 0 }
+  }
+  const asked: number[] = []
+  const confirmStall = async (first: number): Promise<void> => void asked.push(first)
+  await readChanges({ kv: { events, range }, journal: { spans, events }, confirmStall }, allKeys, { from, to: 500_000 })
+  expect(asked).toEqual(expected)
 })

@@ -248,7 +248,10 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     expect(diffText(diff)).toContain('changed  s/b\n  - \\x1b[2J\n  + new\n  + lines\n')
 
     const journal = { spans: [{ from: revision - 1, to: revision - 1 }], events: kv.events.bind(kv) }
-    const { changes, missing } = await readChanges({ kv, journal }, range, { from: 2, to: revision })
+    const { changes, missing } = await readChanges({ kv, journal, confirmStall: async () => {} }, range, {
+      from: 2,
+      to: revision,
+    })
     expect([changes.map(({ kind }) => kind), missing]).toEqual([
       ['created', 'deleted', 'changed'],
       [{ from: 2, to: compacted }],

@@ -33,7 +33,8 @@ async function chosen(choice: Partial<PointChoice>, { backups = [backup(6, 360),
   const session = { cluster: cluster(), connections: new Map(), emit } as unknown as Session
   const journal = new Journal(segments, {
     bytes: () => Promise.reject(new Error('unused')),
-    marks: () => Promise.resolve(marks),
+    notes: async (_, __, parse) =>
+      marks.map(({ timeMs, revision }) => parse(`#mark ${timeMs} ${revision}`, segments[0]!)!),
   })
   const archive: Archive = {
     backups,
