@@ -84,7 +84,7 @@ save() {
   mv "$work/new" "$journal/$newest"
   sync "$journal"
   [ -z "$open" ] || rm -f "$journal/$open"
-  mv -f "$work/unasked" "$journal/unasked-leases"
+  mv -f "$work/pending" "$journal/pending-leases"
   [ ! -s "$work/leases" ] || touch "$journal/uncopied-leases"
   [ "$last" = "$target" ] || echo "saved revisions $((last + 1)) to $target from ${from%%=*}"
 }

@@ -60,6 +60,8 @@ describe.skipIf(release === undefined)('the TTLs of a replay, with a real etcd',
       text.replace('read -r lease && [ "$(date +%s)" -le "$deadline" ]', 'read -r lease && [ "$asked" -lt 2 ]'),
     )
     await grant(100n, day, '/sessions/old')
+    // A run also reads the revision of the backup, and would spend its time on that lease.
+    await etcd.etcdctl('put', 'plain', '1')
     base = { timeMs: Date.now(), ...(await host.backUp()) }
   }, 60_000)
   afterEach(async () => {
