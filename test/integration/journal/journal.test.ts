@@ -111,7 +111,7 @@ test('recover uses the journal if it is newer than the survivor', long, async ()
   const run = await site.run(['recover', '--gone', 'node2,node3', '--yes'], { timeoutMs: 300_000 })
   expect(run.code, eventText(run)).toBe(0)
   expect(notesOf(run)).toMatch(
-    /adds 2,001 revisions .*replay takes about .*--no-journal[^]*source: backup .* with the journal/,
+    /adds 2001 revisions .*replay takes about .*--no-journal[^]*source: backup .* with the journal/,
   )
   expect(warningsOf(run)).not.toContain('TTL')
   await stopTimers(['node1'])
