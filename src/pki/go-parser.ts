@@ -92,7 +92,7 @@ const known: Record<string, [name: string, depth: number, shape: RegExp, mustNot
   '551d0f': ['keyUsage', 1, /^03$/],
   '551d11': ['subjectAltName', 2, /^30\(\w*\)$/],
   '551d13': ['basicConstraints', 2, /^30\((01)?(02)?\)$/],
-  '551d1e': ['nameConstraints', 4, /^30\((a[01]\((30\(\w+\))+\)){1,2}\)$/],
+  '551d1e': ['nameConstraints', 4, /^30\((?=.*30)(a[01]\((30\(\w+\))*\)){1,2}\)$/],
   '551d1f': ['cRLDistributionPoints', 4, /^30\((30\((a0\(a0\))?(81)?(a2\(\w*\))?\))*\)$/],
   '551d20': ['certificatePolicies', 3, /^30\((30\(06(30)?\))*\)$/],
   '551d21': ['policyMappings', 3, /^30\((30\(0606\))*\)$/, true],

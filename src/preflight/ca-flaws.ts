@@ -7,8 +7,10 @@ export function flawProblems(flaws: readonly Rejection[]): Problem[] {
   if (flaws.length === 0) return []
   const error = new DeployError({
     message: 'a newer release of etcd, or a client, may reject the certificates of this cluster',
-    answered: [...new Set(flaws.map(({ reason }) => reason.replace(/^it /, 'a certificate ')))].join('\n'),
-    next: 'before an upgrade, replace them with etcd-deploy rotate-certs, or their CA with etcd-deploy rotate-certs --ca',
+    next: [
+      ...new Set(flaws.map(({ reason }) => reason.replace(/^it /, 'a certificate '))),
+      'before an upgrade, replace them with etcd-deploy rotate-certs, or their CA with etcd-deploy rotate-certs --ca',
+    ],
   })
   return [{ error, warning: true }]
 }

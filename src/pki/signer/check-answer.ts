@@ -1,6 +1,6 @@
 import { DeployError } from '../../base/errors.ts'
 import { hasSignatureOf, type Certificate } from '../certificate.ts'
-import { unsupportedExtensions, unsupportedSignature } from '../go-parser.ts'
+import { parserFlaws, unsupportedExtensions, unsupportedSignature } from '../go-parser.ts'
 import type { LeafKind } from '../leaf.ts'
 import { addedByChain, rejectionsOf, untolerated, type Rejection, type Tolerates } from '../verify-leaf.ts'
 import { labelOf, type Requested } from './request.ts'
@@ -54,7 +54,11 @@ export function chainAdvice({ forbidden }: Rejection): string {
 
 function chainFaults(answer: Certificate, { ca, kind, requested, tolerates }: AnswerCheck): Fault[] {
   const { subject } = ca.certificate
-  if (!hasSignatureOf(answer, ca.certificate))
+  const isSigned = hasSignatureOf(answer, ca.certificate)
+  // OpenSSL finds no issuer for a certificate with a broken or repeated extension.
+  const broken = isSigned ? [] : parserFlaws(answer)
+  if (broken.length > 0) return broken.map((flaw) => ({ is: `it ${flaw}`, next: profileAdvice(answer) }))
+  if (!isSigned)
     return [
       {
         is: `it is signed by ${answer.issuer === subject ? 'another CA named ' : ''}"${answer.issuer}", not by "${subject}"`,

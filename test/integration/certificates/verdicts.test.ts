@@ -46,8 +46,9 @@ describe.each(cases([newest], ['3.3.25', '3.4.23', '3.5.16', '3.5.36', '3.6.17']
     if (rejections.length === 0) expect(isAccepted).toBe(true)
     if (version === newest)
       expect([isAccepted, rejections.length === 0]).toEqual([verdict !== 'bad', verdict === 'good'])
-    // A cluster that runs with such a certificate must get new ones. SHA-1 was never signed or taken.
-    if (isAccepted && !name.includes('SHA-1')) expect(rejections.filter(({ flaw }) => flaw === undefined)).toEqual([])
+    // A cluster that runs with such a certificate must get new ones. No release took these two, and members trust no CA above the issuer.
+    if (isAccepted && authorities.length === 1 && !['ECDSA with SHA-1', 'an extension twice'].includes(name))
+      expect(rejections.filter(({ flaw }) => flaw === undefined)).toEqual([])
   })
 })
 

@@ -115,6 +115,7 @@ export const verdictCases: [name: string, Verdict, () => Path][] = [
   ['a CA with a critical key identifier', 'bad', () => caWith(keyId('ff'))],
   ['a CA with a critical inhibitAnyPolicy', 'cautious', () => caWith(extension('2.5.29.54', hex('020100'), 'ff'))],
   ['a CA only for servers', 'bad', () => caWith(extension('2.5.29.37', sequence(objectIdentifier('1.3.6.1.5.5.7.3.1'))))],
+  ['a CA with an empty list of excluded names', 'good', () => caWith(extension('2.5.29.30', sequence(encode(0xa0, sequence(dns('com'))), hex('a100'))))],
   ['a CA with empty name constraints', 'bad', () => caWith(extension('2.5.29.30', hex('3000')))],
 
   ['permitted names of all kinds', 'good', () => under(permitting(dns('example.com'), email('example.com'), uri('.example.com')), email('a@example.com'), uri('https://a.example.com:1/'))],

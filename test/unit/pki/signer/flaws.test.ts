@@ -6,7 +6,9 @@ import { encode, sequence } from '../../../../src/pki/der.ts'
 import { keyPem } from '../../../../src/pki/keys.ts'
 import { createAdoptedPki } from '../../../../src/pki/open.ts'
 import { sansOf } from '../../../../src/pki/sans.ts'
+import { refuseUnfitAnswer } from '../../../../src/pki/signer/check-answer.ts'
 import { differsFromChain } from '../../../../src/pki/signer/differs.ts'
+import { requestedOf } from '../../../../src/pki/signer/request.ts'
 import type { PkiStore } from '../../../../src/pki/store.ts'
 import { craft, craftCa, extension, text, type Crafted, type Parts } from '../crafted.ts'
 import { temporaryFile, temporaryFolder } from '../openssl.ts'
@@ -63,6 +65,15 @@ describe('a new cluster', () => {
     )
     const answered = expect.stringContaining('"CN=Root" does not allow b')
     await expect(store.issue([{ ...server, ...sansOf(['a.example.com']) }])).rejects.toMatchObject({ answered })
+  })
+
+  test('names an extension that an answer has twice, for which OpenSSL finds no issuer', () => {
+    const [ca, keyId] = [craftCa(), extension('2.5.29.14', text(0x04, 'a'))]
+    const check = { ...admin, requested: requestedOf({ ...admin, cn: 'app' }, []), ca, now: new Date() }
+    const answer = craft({ extensions: [keyId, keyId] }, ca).certificate
+    expect(() => refuseUnfitAnswer(answer, { ...check, isTaken: () => false, tolerates: () => false })).toThrow(
+      expect.objectContaining({ answered: 'it has an extension twice' }),
+    )
   })
 
   test('takes peer certificates that only the root forbids, as members trust the issuing CA itself', async () => {
