@@ -6,7 +6,7 @@ import { runScript } from './run-script.ts'
 import type { Connection, Script } from '../host/host.ts'
 import type { Writer } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'
-import { operationText, parseOperation, type LocalRecord, type OperationRecord } from './operation.ts'
+import { operationText, type LocalRecord, type OperationRecord } from './operation.ts'
 import { takeLocks } from './locks.ts'
 import type { HostReading } from './playbook.ts'
 
@@ -47,7 +47,7 @@ export async function endIntent(intent: Intent, context: Writer): Promise<void> 
 export async function withdrawIntent(intent: Intent, context: Writer): Promise<void> {
   const { onHosts: _, ...operation } = intent.operation
   const { suspended } = operation
-  await intent.local.write(operation)
+  await keepLocally(intent, operation)
   await removeElsewhere(intent, context)
   if (suspended === undefined) {
     const script = { text: 'rm -f -- "$1"', args: [intent.hostPath] }
@@ -55,8 +55,13 @@ export async function withdrawIntent(intent: Intent, context: Writer): Promise<v
     await intent.local.remove()
   } else {
     await writeOnHosts({ ...intent, operation: suspended }, context)
-    await intent.local.write({ ...suspended, onHosts: true })
+    await keepLocally(intent, { ...suspended, onHosts: true })
   }
+}
+
+/** Commands trust the local record, so the claim of a host stays on the hosts. */
+function keepLocally({ local }: Intent, operation: OperationRecord): Promise<void> {
+  return operation.claimed === true ? local.remove() : local.write(operation)
 }
 
 /** This run does not hold the locks of these hosts, so it deletes only copies of its own record. */
@@ -125,6 +130,5 @@ export async function recordPause({ operation, ...places }: Intent, stage: strin
 }
 
 function holds(reading: HostReading, text: string): boolean {
-  const record = reading.kind === 'read' ? parseOperation(reading.outputs['record']?.stdout ?? '') : undefined
-  return record !== undefined && operationText(record) === text
+  return reading.kind === 'read' && reading.outputs['record']?.stdout.trim() === text.trim()
 }

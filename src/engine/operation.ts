@@ -17,6 +17,8 @@ export interface OperationRecord {
   suspended?: OperationRecord
   /** Only in the local record: the hosts have the record too. If no host has it any more, another controller has ended the operation. */
   onHosts?: true
+  /** Only hosts had this record, and no user has typed its arguments again. The controller keeps it at most inside another record. */
+  claimed?: true
 }
 
 /** The controller's copy of the operation record. */
@@ -31,6 +33,7 @@ export interface LocalRecord {
 /** The format of the files, in which the suspended operation has its name from the first release. */
 type Stored = Omit<OperationRecord, 'suspended'> & { beneath?: Stored }
 
+/** Trusts the text, so it is only for the controller's own file. `readClaim` parses the record of a host. */
 export function parseOperation(text: string): OperationRecord | undefined {
   try {
     return operationOf(JSON.parse(text) as Partial<Stored>)
@@ -41,9 +44,19 @@ export function parseOperation(text: string): OperationRecord | undefined {
 
 function operationOf(value: Partial<Stored>): OperationRecord | undefined {
   if (typeof value.name !== 'string' || typeof value.finish !== 'string') return undefined
-  const { name, finish, since = '', controller = '', args = {}, told = [], onHosts } = value
+  const { name, finish, since = '', controller = '', args = {}, told = [], onHosts, claimed } = value
   const suspended = value.beneath && operationOf(value.beneath)
-  return { name, finish, since, controller, args, told, ...(suspended && { suspended }), ...(onHosts && { onHosts }) }
+  return {
+    name,
+    finish,
+    since,
+    controller,
+    args,
+    told,
+    ...(suspended && { suspended }),
+    ...(onHosts && { onHosts }),
+    ...(claimed && { claimed }),
+  }
 }
 
 /** The text of the record on the hosts. The order of its fields is fixed, as texts are compared. */
@@ -55,6 +68,15 @@ export function localOperationText(operation: OperationRecord): string {
   return `${JSON.stringify({ ...inOrder(operation), onHosts: operation.onHosts }, undefined, 2)}\n`
 }
 
-function inOrder({ name, args, finish, since, controller, told, suspended }: OperationRecord): Stored {
-  return { name, args, finish, since, controller, told, ...(suspended && { beneath: inOrder(suspended) }) }
+function inOrder({ name, args, finish, since, controller, told, suspended, claimed }: OperationRecord): Stored {
+  return {
+    name,
+    args,
+    finish,
+    since,
+    controller,
+    told,
+    ...(claimed && { claimed }),
+    ...(suspended && { beneath: inOrder(suspended) }),
+  }
 }

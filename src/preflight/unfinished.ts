@@ -1,4 +1,4 @@
-import type { OperationRecord } from '../engine/operation.ts'
+import { operationText, type OperationRecord } from '../engine/operation.ts'
 import type { Problem } from '../engine/problem.ts'
 import { DeployError, exitCode } from '../base/errors.ts'
 import type { NodeName } from '../inventory/model.ts'
@@ -14,8 +14,13 @@ export function unfinishedOperation(
   observed: ObservedState,
   local: OperationRecord | undefined,
 ): OperationRecord | undefined {
-  const onHosts = reachedHosts(observed).find(([, on]) => on.operation !== undefined)?.[1].operation
-  return hasEndedElsewhere(observed, local) ? undefined : (local ?? onHosts)
+  return hasEndedElsewhere(observed, local) ? undefined : (local ?? commonClaim(observed))
+}
+
+/** The record that most hosts have, so that one host cannot hide that of the others. */
+function commonClaim(observed: ObservedState): OperationRecord | undefined {
+  const claims = reachedHosts(observed).flatMap(([, on]) => on.operation ?? [])
+  return [...Map.groupBy(claims, operationText).values()].toSorted((a, b) => b.length - a.length)[0]?.[0]
 }
 
 /** Whether another controller has finished the operation. Resuming it here would restore an outdated state. */
@@ -46,21 +51,43 @@ export function checkUnfinished(
   observed?: ObservedState,
 ): Problem[] {
   if (unfinished === undefined || [own].flat().includes(unfinished.name)) return []
-  const since = unfinished.since === '' ? '' : ` at ${unfinished.since.replace(/\.\d+Z$/, 'Z')}`
-  const by = unfinished.controller === '' ? '' : ` by ${unfinished.controller}`
   const error = new OperationUnfinished({
     exitCode: exitCode.refused,
     code: 'operation-unfinished',
     message: `the operation ${unfinished.name} is unfinished`,
     tried: 'look for operation records beside the inventory and on the hosts',
-    answered: `started${since}${by}`,
-    next: unfinished.finish === '' ? 'its record is unreadable' : waysOut(unfinished, awayIn(observed)),
+    answered: originOf(unfinished, observed),
+    next: waysOut(unfinished, awayIn(observed)),
   })
   return [{ error }]
 }
 
+/** Says who has begun the operation, and which hosts claim that if the controller has no record of it. */
+export function originOf(operation: OperationRecord, observed: ObservedState | undefined): string {
+  const since = operation.since === '' ? '' : ` at ${operation.since.replace(/\.\d+Z$/, 'Z')}`
+  const by = operation.controller === '' ? '' : ` by ${operation.controller}`
+  if (operation.claimed !== true) return `started${since}${by}`
+  const hosts = (observed === undefined ? [] : reachedHosts(observed)).flatMap(([name, on]) =>
+    on.operation !== undefined && operationText(on.operation) === operationText(operation) ? [name] : [],
+  )
+  return `started${since}${by}, as claimed by ${hosts.join(', ') || 'a host'}; this controller has no record of it`
+}
+
+export const claimCaution = 'root on a host can write such a record, so first make sure that a colleague has begun this'
+
 /** The commands that end an unfinished operation: finish it, roll it back, or remove the member of a lost host. */
-export function waysOut({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {
+export function waysOut(operation: OperationRecord, away: readonly NodeName[]): string[] {
+  if (operation.claimed !== true) return commandsFor(operation, away)
+  const remove = 'delete operation.json below /var/lib/etcd-deploy on the hosts that have it'
+  if (operation.finish === '')
+    return [
+      'its record is unreadable: if a newer etcd-deploy has begun it, finish it with that one',
+      `if not, ${remove}`,
+    ]
+  return [claimCaution, ...commandsFor(operation, away), `if no colleague has begun it: ${remove}`]
+}
+
+function commandsFor({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {
   const forward = `finish it: ${finish}`
   const { formsNewCluster = false, skipsLostHosts = false, abortDoes, insteadOfAbort } = traitsOf({ name })
   const gone = formsNewCluster ? away.map((host) => `if the host of ${host} is dead, add it to --gone`) : []
@@ -82,5 +109,5 @@ function awayIn(observed: ObservedState | undefined): NodeName[] {
 /** The command that cancels an unfinished operation. Returns undefined if there is none, or if the operation is already being cancelled. */
 export function abortLine({ name, finish }: Pick<OperationRecord, 'name' | 'finish'>): string | undefined {
   if (traitsOf({ name }).insteadOfAbort !== undefined || finish === '' || finish.includes(' --abort')) return undefined
-  return `${finish.replace(' --continue', '')} --abort`
+  return `${finish.replace(/ --continue| -- COMMAND$/, '')} --abort`
 }

@@ -3,6 +3,7 @@ import type { Command } from '@commander-js/extra-typings'
 import type { RecordedOperation } from './operation/recorded.ts'
 import { useFeatureFiles, type FeatureFiles } from '../etcd/feature-files.ts'
 import { declareOperations, type OperationTraits } from '../engine/operation-traits.ts'
+import { declareClaims, type ClaimRules } from '../observe/claim-rules.ts'
 import type { StatusSection } from './status-section.ts'
 import type { AfterRun } from './after-run.ts'
 import type { InsideEtcd } from './inside-etcd.ts'
@@ -47,6 +48,8 @@ export interface RunRecorder extends LockLog {
 }
 
 export interface OperationKind extends OperationTraits {
+  /** The arguments that the record of a host may have, and the command that repeats them. */
+  claim: ClaimRules
   /** Called only if a record is found, which is rare. Without it, other commands neither run the stages nor cancel the operation. */
   load?(): Promise<RecordedOperation>
 }
@@ -57,6 +60,7 @@ let used: readonly Feature[] | undefined
 export function useFeatures(all: readonly Feature[]): void {
   used = all
   declareOperations(operationKinds())
+  declareClaims(operationKinds())
   useFeatureFiles(all.flatMap(({ files }) => files ?? []))
 }
 

@@ -17,7 +17,7 @@ import { isLoopbackHost } from '../../preflight/addresses/loopback.ts'
 import { checkMoves } from './check-moves.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
-import { editMoves, isTakenBack, refuseUnsayable, takeMovesBack, turnedRound } from './edit-inventory.ts'
+import { editMoves, isTakenBack, refuseUnsayable, takeMovesBack } from './edit-inventory.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { namedInventory } from '../../session/options.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
@@ -30,7 +30,8 @@ import { movesOf, wishesOf, type AddressArguments } from './arguments.ts'
 import { checkKnownHosts } from './known-hosts-after-move.ts'
 import { checkRecovery, confirmRecovery } from './recovery-checks.ts'
 import { refuseEarlyFor, refuseUnissuable } from './preflight.ts'
-import { changeBackLine } from './recorded.ts'
+import { changeBackLine, turnedRound } from './change-line.ts'
+import { unconfirmedMoves } from './claimed-moves.ts'
 import { resumeMoves, wishesWhileMoving } from './resume.ts'
 import { operationName } from './operation-name.ts'
 
@@ -53,6 +54,12 @@ export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
   const work = (session: Session): Promise<ExitCode> =>
     runOperation(session, options, {
       name: operationName,
+      confirmClaim: async (claim) => {
+        const moves = movesRecorded(claim)
+        const typed = { wishes: wishesWhileMoving(options, session.cluster, moves), cancels: options.abort === true }
+        const finish = `etcd-deploy change-ip${namedInventory(options)}`
+        return (await unconfirmedMoves(session, moves, typed)) ?? { finish }
+      },
       cancellation: {
         probes: [recoveryProbe],
         // No member has moved yet, so only the inventory needs the old addresses again.
@@ -142,7 +149,12 @@ function checkQuorum(cluster: Cluster, observed: ObservedState): Problem[] {
   ]
 }
 
-function planOf(session: Session, options: ChangeIpOptions, { observed, own }: Found, record: OperationRecord): Plan {
+function planOf(
+  session: Session,
+  options: ChangeIpOptions,
+  { observed, own, wasClaimed }: Found,
+  record: OperationRecord,
+): Plan {
   const { cluster, emit } = session
   const moves = movesRecorded(record)
   const names = moves.map(({ node }) => node)
@@ -167,6 +179,7 @@ function planOf(session: Session, options: ChangeIpOptions, { observed, own }: F
     },
     needs: { leadsTo: moving(members.cluster, moves, 'nothing names the old'), secrets: isNew && !isRepair },
     ask: async () => {
+      if (wasClaimed === true && recovers) await confirmRecovery(session, moves)
       if (!isNew) return undefined
       if (recovers) return { copy: await confirmRecovery(session, moves) }
       await confirmQuorumImpact(

@@ -7,6 +7,7 @@ import { editInventoryFile, type Editing } from '../../session/inventory/edit.ts
 import { readText } from '../../base/text-file.ts'
 import type { Session } from '../../session/session.ts'
 import { afterEdits } from '../../session/inventory/validate-edits.ts'
+import { turnedRound } from './change-line.ts'
 
 /**
  * Replaces the old addresses of members in the inventory, also those that a partial edit by hand has left. With `computed`, code computes
@@ -42,10 +43,6 @@ export async function isTakenBack({ cluster }: Pick<Session, 'cluster'>, moves: 
   if (!hasNewAddresses(cluster, moves.map(turnedRound))) return false
   const edits = await editsFor(cluster, moves)
   return edits.length > 0 && editInventory(await readText(cluster.file), edits).kind === 'edited'
-}
-
-export function turnedRound({ node, from, to }: Move): Move {
-  return { node, from: to, to: from }
 }
 
 function hasNewAddresses(cluster: Cluster, moves: readonly Move[]): boolean {

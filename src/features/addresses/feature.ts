@@ -1,12 +1,18 @@
 import type { Feature } from '../../session/feature.ts'
 import { addChangeIp } from './cli.ts'
 import { operationName } from './operation-name.ts'
+import { claimRules } from '../../observe/claim-rules.ts'
+import { changeWords } from './change-line.ts'
 
 export const addresses: Feature = {
   commands: [addChangeIp],
   operations: {
     [operationName]: {
       movesHosts: true,
+      claim: claimRules(
+        (is) => is.object({ moves: is.moves, copy: is.matching(/^member\.before-change-ip-\d{8}T\d{6}Z$/).optional() }),
+        ({ moves }) => changeWords(moves),
+      ),
       load: async () => (await import('./recorded.ts')).recordedAddressChange,
     },
   },

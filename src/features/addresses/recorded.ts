@@ -1,6 +1,6 @@
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster, Endpoints } from '../../inventory/model.ts'
-import { sameEndpoints, wished, type Move } from '../../inventory/move.ts'
+import { sameEndpoints } from '../../inventory/move.ts'
 import { endpointsOn } from '../../observe/configured-endpoints.ts'
 import { memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
@@ -15,6 +15,7 @@ import {
 import { movesRecorded, placeDiffers } from '../../session/operation/recorded-places.ts'
 import { changingAddresses } from './stages.ts'
 import { recoveryProbe } from './probe.ts'
+import { changeBackLine } from './change-line.ts'
 
 /** If the record has a name for copies of the data, the operation also recovers the cluster from a lost quorum. */
 export const recordedAddressChange = {
@@ -51,40 +52,6 @@ function movesOf(cluster: Cluster, operation: OperationRecord, observed: Observe
   const absent = moves.map(({ node }) => node).filter((name) => reached(observed, name) === undefined)
   if (absent.length > 0) return withoutHosts(cluster, absent, observed)
   return members === undefined && !isRecovery ? withoutMemberList(operation) : nothingChanged
-}
-
-/** Returns the command that gives the members their old addresses back, or the steps if no single command can do that. */
-export function changeBackLine(moves: readonly Move[]): string {
-  const [move, ...more] = moves
-  if (move === undefined) return 'etcd-deploy change-ip'
-  if (more.length === 0) return `etcd-deploy change-ip ${move.node} ${addressBack(move) ?? flagsBack(move)}`
-  const map = mapBack(moves)
-  if (map !== undefined) return `etcd-deploy change-ip --map ${map}`
-  return 'finish the change first, then restore the previous addresses and ports in the inventory, and run etcd-deploy change-ip'
-}
-
-function addressBack({ from, to }: Move): string | undefined {
-  const hasOne = [from, to].every(({ peer, client }) => peer.address === client.address)
-  const hasSamePorts = from.peer.port === to.peer.port && from.client.port === to.client.port
-  return hasOne && hasSamePorts ? from.peer.address : undefined
-}
-
-/** `--map` replaces addresses everywhere, so it can neither restore ports nor give one address two old ones. */
-function mapBack(moves: readonly Move[]): string | undefined {
-  const pairs = moves.flatMap(({ from, to }) =>
-    (['peer', 'client'] as const).map((kind) => [to[kind].address, from[kind].address] as const),
-  )
-  const replace = new Map(pairs.filter(([now, before]) => now !== before))
-  const leadsBack = moves.every(({ node, from, to }) => sameEndpoints(wished(to, { node, replace }), from))
-  return leadsBack ? [...replace].map((pair) => pair.join('=')).join(',') : undefined
-}
-
-function flagsBack({ from, to }: Move): string {
-  const flags = (['peer', 'client'] as const).flatMap((kind) => [
-    ...(from[kind].address === to[kind].address ? [] : [`--${kind} ${from[kind].address}`]),
-    ...(from[kind].port === to[kind].port ? [] : [`--${kind}-port ${from[kind].port}`]),
-  ])
-  return flags.join(' ')
 }
 
 function peerHost({ peer: { address, port } }: Endpoints): string {

@@ -2,7 +2,7 @@ import { refusedError } from '../../base/errors.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
-import { turnedRound } from './edit-inventory.ts'
+import { turnedRound } from './change-line.ts'
 import { wishesOf, type AddressArguments } from './arguments.ts'
 import { movesRecorded } from '../../session/operation/recorded-places.ts'
 

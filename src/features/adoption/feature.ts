@@ -1,9 +1,16 @@
 import type { Feature } from '../../session/feature.ts'
 import { addAdopt } from './cli.ts'
+import { claimRules } from '../../observe/claim-rules.ts'
 
 export const adoption: Feature = {
   commands: [addAdopt],
   operations: {
-    adopt: { load: async () => (await import('./recorded.ts')).recordedAdoption },
+    adopt: {
+      claim: claimRules(
+        (is) => is.object({}),
+        () => 'adopt --convert',
+      ),
+      load: async () => (await import('./recorded.ts')).recordedAdoption,
+    },
   },
 }

@@ -3,6 +3,7 @@ import { addCerts } from './certs/cli.ts'
 import { addRotateCerts } from './rotate/cli.ts'
 import { addTls } from './tls-enable/cli.ts'
 import { rotationName } from './rotate/operation-name.ts'
+import { claimRules } from '../../observe/claim-rules.ts'
 
 export const certificates: Feature = {
   commands: [addCerts, addRotateCerts, addTls],
@@ -11,10 +12,18 @@ export const certificates: Feature = {
       keepsMembers: true,
       isSuspendable: true,
       abortDoes: 'roll it back',
+      claim: claimRules(
+        (is) => is.object({ from: is.count.optional(), direction: is.literal(['forward', 'back']).optional() }),
+        ({ direction }) => (direction === 'back' ? `${rotationName} --abort` : rotationName),
+      ),
       load: async () => (await import('./rotate/recorded.ts')).recordedRotation,
     },
     'tls enable': {
       keepsMembers: true,
+      claim: claimRules(
+        (is) => is.object({ mode: is.literal(['mutual', 'server']) }),
+        ({ mode }) => `tls enable --mode ${mode}`,
+      ),
       load: async () => (await import('./tls-enable/recorded.ts')).recordedTlsEnable,
     },
   },

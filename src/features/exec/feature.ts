@@ -1,5 +1,6 @@
 import type { Feature } from '../../session/feature.ts'
 import { addExec } from './cli.ts'
+import { rollingClaim } from './claim.ts'
 
 export const exec: Feature = {
   commands: [addExec],
@@ -8,6 +9,7 @@ export const exec: Feature = {
       keepsMembers: true,
       stopsMembers: true,
       abortDoes: 'skip the remaining hosts, and start the stopped member',
+      claim: rollingClaim,
       load: async () => (await import('./recorded.ts')).recordedRolling,
     },
   },

@@ -15,6 +15,8 @@ import { confirmOtherEtcds, etcdCountProbe } from './other-etcds.ts'
 import { awaitHost } from './reboot.ts'
 import { commandLineOf, recordedJob, type Job } from './rolling-job.ts'
 import { cancelTurns, takeTurns } from './turns.ts'
+import { checksumOf } from './claim.ts'
+import type { Verdict } from '../../session/operation/claims.ts'
 
 export interface RollingOptions extends OperationOptions {
   sudo?: true
@@ -30,10 +32,11 @@ export function execRolling(words: readonly string[], options: RollingOptions): 
     const { on } = session
     const reboot = options.reboot === true ? 'always' : (options.reboot ?? 'never')
     const job = { words, sudo: options.sudo === true, reboot, on: on === undefined ? null : [...on] } as const
-    if (!hasWork && (job.sudo || on !== undefined))
+    if (!hasWork && options.abort !== true && (job.sudo || on !== undefined))
       throw usageError('--sudo and --on need a command', 'an unfinished run keeps its own options')
     return runOperation(session, options, {
       name,
+      confirmClaim: (claim) => confirmJob(claim, hasWork ? job : undefined, options),
       suspend: suspendIfPossible,
       observe: () => observeHosts(session, [etcdCountProbe]),
       decide: (found) => Promise.resolve(decide(session, { options, reconnect }, hasWork ? job : undefined, found)),
@@ -53,12 +56,11 @@ function decide(
     emit({ type: 'note', message: `no ${name} is unfinished` })
     return undefined
   }
-  const finish = `etcd-deploy ${name} --continue${namedInventory(options)}`
+  const finish = finishOf(options)
   const record = own ?? beginOperation({ name, args: { id: randomUUID(), ...typed }, finish }, suspended)
   return {
     record,
-    check: async () =>
-      own === undefined || cancels ? [] : checkSameJob(own, typed, await session.state.record.read()),
+    check: async () => (own === undefined || cancels ? [] : checkSameJob(own, typed)),
     ask: async () => {
       if (own === undefined && recordedJob(record).reboot !== 'never') await confirmOtherEtcds(session, observed)
     },
@@ -80,27 +82,31 @@ function decide(
   }
 }
 
-/** Without a typed command, only the controller's own record counts: one host must not be able to choose a command for the others. */
-export function checkSameJob(
-  own: OperationRecord,
-  typed: Job | undefined,
-  local: OperationRecord | undefined,
-): Problem[] {
-  const line = commandLineOf(recordedJob(own))
-  const meant = typed ?? (local && recordedJob(local))
-  if (meant !== undefined && commandLineOf(meant) === line) return []
+function finishOf(options: RollingOptions): string {
+  return `etcd-deploy ${name} --continue${namedInventory(options)}`
+}
+
+/** One host must not be able to choose a command for the others. A cancelled run needs no command, and remains a claim. */
+function confirmJob(claim: OperationRecord, typed: Job | undefined, options: RollingOptions): Verdict {
+  if (options.abort === true) return { claimed: true }
+  const { id, wordsSha256 } = claim.args
+  const isRepeated =
+    typed !== undefined &&
+    checksumOf(typed.words) === wordsSha256 &&
+    commandLineOf(typed) === commandLineOf({ ...recordedJob(claim), words: typed.words })
+  if (isRepeated) return { args: { id, ...typed }, finish: finishOf(options) }
+  return { lacks: ['operation.json below /var/lib/etcd-deploy on the hosts has the words of its command'] }
+}
+
+export function checkSameJob(own: OperationRecord, typed: Job | undefined): Problem[] {
+  if (typed === undefined || commandLineOf(typed) === commandLineOf(recordedJob(own))) return []
   return refusal({
     code: 'operation-unfinished',
-    message:
-      typed === undefined
-        ? `another controller has begun this ${name}, so its command must be typed again`
-        : `an ${name} with another command or other options is unfinished`,
+    message: `an ${name} with another command or other options is unfinished`,
     tried: 'compare the command line with the operation record',
     answered: `started at ${own.since} by ${own.controller}`,
     next: [
-      local === undefined
-        ? 'finish it with the same command; operation.json in /var/lib/etcd-deploy on the hosts has its words'
-        : `finish it, with the earlier command: ${own.finish}`,
+      `finish it, with the earlier command: ${own.finish}`,
       `or cancel it, before you run another command: ${abortLine(own)}`,
     ],
   })

@@ -56,6 +56,8 @@ function operationOf(session: Session, options: OperationOptions, names: readonl
   return {
     name: operationName,
     isMeant: ({ args }) => (options.abort === true ? names.includes(String(args['node'])) : args['node'] === names[0]),
+    // `isMeant` has compared the name, and the addresses come from the inventory.
+    confirmClaim: () => ({}),
     cancellation: {
       // etcd has not added the member yet. The inventory keeps the node, because the user has written it there.
       undo: ({ args }) => {
@@ -78,11 +80,12 @@ function planOf(
   session: Session,
   options: OperationOptions,
   [name = '', ...later]: readonly NodeName[],
-  { observed, own, suspended }: Found,
+  { observed, own, suspended, wasClaimed }: Found,
 ): Plan | undefined {
   const { cluster, emit } = session
   const progress = joinProgress(cluster, name, observed)
-  const refused = own === undefined ? checkNewMember(cluster, name, observed) : []
+  const isUnchecked = own === undefined || (wasClaimed === true && progress === 'absent')
+  const refused = isUnchecked ? checkNewMember(cluster, name, observed) : []
   if (own === undefined && progress === 'joined' && refused.length === 0) {
     emit({ type: 'note', message: `${name} is already a member` })
     return undefined

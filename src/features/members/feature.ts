@@ -1,14 +1,32 @@
 import type { Feature } from '../../session/feature.ts'
 import { addMember } from './cli.ts'
+import { claimRules } from '../../observe/claim-rules.ts'
 
 export const members: Feature = {
   commands: [addMember],
   operations: {
-    'member add': { load: async () => (await import('./recorded.ts')).recordedAddition },
+    'member add': {
+      claim: claimRules(
+        (is) => is.object({ node: is.name, at: is.endpoints.optional() }),
+        ({ node }) => `member add ${node}`,
+      ),
+      load: async () => (await import('./recorded.ts')).recordedAddition,
+    },
     'member remove': {
       skipsLostHosts: true,
+      claim: claimRules(
+        (is) => is.object({ node: is.name, id: is.id.or(is.literal('')) }),
+        ({ node }) => `member remove ${node}`,
+      ),
       load: async () => (await import('./recorded.ts')).recordedRemoval,
     },
-    'member replace': { load: async () => (await import('./recorded.ts')).recordedReplacement },
+    'member replace': {
+      claim: claimRules(
+        (is) => is.object({ node: is.name, id: is.id, moves: is.moves, at: is.endpoints.optional() }),
+        ({ node, moves: [move] }) =>
+          `member replace ${node}${move === undefined ? '' : ` --with ${move.to.peer.address}`}`,
+      ),
+      load: async () => (await import('./recorded.ts')).recordedReplacement,
+    },
   },
 }

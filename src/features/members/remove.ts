@@ -35,6 +35,8 @@ import { nearest } from '../../base/nearest.ts'
 import { forgetHost } from '../../session/forget-ended.ts'
 import { removing } from './removal-checks.ts'
 import { withoutMember } from './without-member.ts'
+import { confirmedIf, type Verdict } from '../../session/operation/claims.ts'
+import type { Left } from '../../pki/state.ts'
 
 const operationName = 'member remove'
 
@@ -61,6 +63,7 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
         const target = leaverRecorded(record)
         return target === undefined || isAbout(target, word)
       },
+      confirmClaim: (claim, observed) => confirmRemoval(session, word, claim, { observed, cleanup, options }),
       cancellation: { undo: (record) => undo(session, record) },
       observe: () => observeAfterElection({ ...session, cluster: { ...cluster, nodes } }),
       suspend: (other, observed) => withoutMember(other, leaverNamed(cluster, word, observed, cleanup)?.name ?? word),
@@ -75,6 +78,22 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
     })
   }
   return withSession({ command: operationName, reachAlso }, options, work)
+}
+
+/** The word on the command line must mean the member of the claim. Its host, with the SSH options, comes from the inventory or `pki/`. */
+async function confirmRemoval(
+  { cluster, state }: Session,
+  word: string,
+  { args }: OperationRecord,
+  { observed, cleanup, options }: { observed: ObservedState; cleanup: Left | undefined; options: OperationOptions },
+): Promise<Verdict> {
+  const members = (await state.openPki())?.formed?.members ?? []
+  const own = [...cluster.nodes, ...(cleanup === undefined ? [] : [cleanup.node]), ...members]
+  const host = own.find(({ name }) => name === args['node'])
+  const rebuilt = { args: { ...args, ...(host && { host }) } }
+  if (options.abort === true) return rebuilt
+  const listed = (id: unknown) => memberList(observed)?.find((member) => member.id === id)
+  return confirmedIf(listed(leaverNamed(cluster, word, observed, cleanup)?.id) === listed(args['id']), rebuilt)
 }
 
 /** The member has not left yet, so the inventory gets its node back, and its host needs no cleanup. */
@@ -99,7 +118,7 @@ async function planOf(
   whole: Session,
   options: OperationOptions,
   target: RemovedMember,
-  { observed, own, suspended }: Found,
+  { observed, own, suspended, wasClaimed }: Found,
 ): Promise<Plan> {
   const session = amongMembers(whole, target.name, observed)
   const finish = `etcd-deploy member remove ${target.name}${namedInventory(options)}`
@@ -118,7 +137,7 @@ async function planOf(
     needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
     snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum', leaving: target.name },
     editInventory: async (keep) => {
-      const edited = await editInventory(whole, target, { observed, own }, keep)
+      const edited = await editInventory(whole, target, { observed, own, wasClaimed }, keep)
       // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the end.
       await addPendingCleanup(session, target)
       return { ...edited, cluster: withoutNode(session.cluster, target.name) }
@@ -141,7 +160,7 @@ async function planOf(
 async function editInventory(
   session: Session,
   target: RemovedMember,
-  { observed, own }: Pick<Found, 'observed' | 'own'>,
+  { observed, own, wasClaimed }: Omit<Found, 'suspended'>,
   keep: (more?: OperationRecord['args']) => Promise<void>,
 ): Promise<Pick<EditedInventory, 'open'>> {
   const { cluster, ask } = session
@@ -150,7 +169,7 @@ async function editInventory(
   if (node !== undefined && (await removeFromInventory(session, [node], (edit) => keep({ edit }))) === 'edited')
     return {}
   const isMember = !isRemoved(target.id, observed)
-  if (own === undefined && isMember) {
+  if ((own === undefined || wasClaimed === true) && isMember) {
     const question = `Remove ${target.name} (${target.id}) from the cluster permanently?`
     if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
   }

@@ -5,13 +5,13 @@ import { refuse } from '../../engine/refuse.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { endpoints, placeAfter, placeIn, sameEndpoints, wished, type Move } from '../../inventory/move.ts'
 import { observeAfterElection } from '../../observe/after-election.ts'
-import { isHealthy, memberList } from '../../observe/members.ts'
+import { isHealthy, isRemoved, memberList } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { firstProblems } from '../../preflight/first-problems.ts'
 import { checkQuorumToReplace, withoutList } from '../../preflight/quorum/members.ts'
 import { unreachableProblems } from '../../preflight/unreachable.ts'
 import { nodeProblems } from '../../preflight/membership.ts'
-import { checkMoves, editMoves, refuseUnsayable, takeMovesBack } from '../addresses/api.ts'
+import { checkMoves, editMoves, refuseUnsayable, takeMovesBack, unconfirmedMoves } from '../addresses/api.ts'
 import { memberNamed } from './removed-member.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { duringAdoption, type ConfirmFound } from '../adoption/api.ts'
@@ -32,6 +32,7 @@ import { addressProblem, canonicalAddress } from '../../inventory/address.ts'
 import { byHand, toBeFeared } from '../../preflight/pending-cleanup.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { replacementStages } from './recorded.ts'
+import { confirmedIf, type Verdict } from '../../session/operation/claims.ts'
 
 export interface ReplaceOptions extends OperationOptions {
   with?: string
@@ -55,6 +56,7 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
     return runOperation(session, options, {
       name: operationName,
       isMeant: ({ args }) => args['node'] === name,
+      confirmClaim: (claim, observed) => confirmReplacement(session, options, { name, claim, observed }),
       // The old member has not left yet, so only the address that `--with` wrote must be restored.
       cancellation: { undo: (record) => takeMovesBack(session, movesRecorded(record)) },
       observe: () => observeAfterElection(session),
@@ -65,9 +67,23 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
   return withSession({ command: operationName, reachAlso }, options, work)
 }
 
+/** If etcd still lists the member of the claim, it must be the one that the command line names. */
+async function confirmReplacement(
+  session: Session,
+  { abort, with: address }: ReplaceOptions,
+  { name, claim, observed }: { name: string; claim: OperationRecord; observed: ObservedState },
+): Promise<Verdict> {
+  const wishes = address === undefined ? [] : [{ node: name, address: canonicalAddress(address) }]
+  const unconfirmed = await unconfirmedMoves(session, movesRecorded(claim), { wishes, cancels: abort === true })
+  if (unconfirmed !== undefined || abort === true) return unconfirmed ?? {}
+  const { id } = claim.args
+  const old = memberList(observed)?.find((member) => member.id === id)
+  return confirmedIf(old === undefined || old.name === name || memberNamed(session.cluster, name, observed) === old)
+}
+
 function planOf(session: Session, options: ReplaceOptions, name: string, found: Found): Plan {
   const { cluster, emit, ask } = session
-  const { observed, own, suspended } = found
+  const { observed, own, suspended, wasClaimed } = found
   const node = nodeNamed(cluster, name)
   if (own !== undefined) refuse(session, checkSameAddress(node, options.with, own))
   const record = own ?? newRecord(session, options, name, found)
@@ -90,7 +106,8 @@ function planOf(session: Session, options: ReplaceOptions, name: string, found: 
       const serves = isHealthy(reached(observed, name))
         ? `${name} is healthy`
         : elsewhere && `${elsewhere.error.message}, so it may serve there`
-      if (own !== undefined || serves === undefined) return
+      const isAnswered = own !== undefined && (wasClaimed !== true || isRemoved(String(own.args['id']), observed))
+      if (isAnswered || serves === undefined) return
       if (!(await ask.confirm(`${serves}. Replace it anyway?`, '--yes'))) throw notConfirmed()
     },
     snapshot: { of: amongMembers(session, name, observed), without: name },

@@ -1,14 +1,19 @@
 import type { Feature } from '../../session/feature.ts'
 import { addRecover, addSnapshotRestore } from './cli.ts'
 import { recoverName, replaceName, restoreName } from './operation-names.ts'
+import { restorationClaim } from './claim.ts'
 
 const load = async () => (await import('./restore/recorded.ts')).recordedRestoration
 
 export const recovery: Feature = {
   commands: [addSnapshotRestore, addRecover],
   operations: {
-    [restoreName]: { formsNewCluster: true, insteadOfAbort: 'end the cluster: etcd-deploy down' },
-    [replaceName]: { formsNewCluster: true, load },
-    [recoverName]: { formsNewCluster: true, load },
+    [restoreName]: {
+      claim: restorationClaim(restoreName),
+      formsNewCluster: true,
+      insteadOfAbort: 'end the cluster: etcd-deploy down',
+    },
+    [replaceName]: { claim: restorationClaim(replaceName), formsNewCluster: true, load },
+    [recoverName]: { claim: restorationClaim(recoverName), formsNewCluster: true, load },
   },
 }

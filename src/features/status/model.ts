@@ -140,6 +140,8 @@ export interface OperationStatus {
   controller: string
   /** The hosts with its record. `this machine` means the record beside the inventory. */
   seenOn: string[]
+  /** Present if only hosts have the record. Root on one of them may have invented it. */
+  claimed?: true
   /** A text that describes its current stage. */
   stands: string | null
   /** Present while a run holds the locks of the hosts: its user, machine and command. */

@@ -20,6 +20,7 @@ export function operationStatus(reading: StatusReading): OperationStatus | null 
     controller,
     seenOn,
     stands: progress ?? null,
+    ...(operation.claimed && { claimed: true }),
     ...(runBy !== undefined && { runBy }),
   }
 }

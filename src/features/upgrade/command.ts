@@ -3,8 +3,8 @@ import type { OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { bringBinaries } from '../../desired/fetch-binaries.ts'
-import { turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from './upgrade-path.ts'
-import { parseVersion } from '../../etcd/releases/versions.ts'
+import { releaseOf, turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from './upgrade-path.ts'
+import { parseVersion, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import { observeHosts } from '../../observe/hosts.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
@@ -66,6 +66,23 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
   const { cluster } = session
   return {
     name: operationName,
+    confirmClaim: async (claim, observed) => {
+      const { from, to } = wayRecorded(claim)
+      const releases = reachedHosts(observed).flatMap(([, on]) => releaseOf(cluster, on) ?? [])
+      // Cancelling writes `from` into the inventory.
+      if (options.abort === true)
+        return cluster.version !== to || releases.every((each) => each === from)
+          ? {}
+          : { lacks: [`the version was ${from}`] }
+      if (asked === undefined) return { lacks: [] }
+      // A claim proves no earlier check of the step. A rollback of an unfinished upgrade has rules of its own.
+      if (!releases.some((release) => sameSeries(release, asked.version)))
+        refuse(
+          session,
+          [...new Set(releases)].flatMap((release) => checkPath(release, asked.version)),
+        )
+      return { finish: `etcd-deploy upgrade${namedInventory(options)}` }
+    },
     cancellation: {
       probes: [upgradeProbe],
       // No member runs the new release yet, so only the inventory must be reverted.

@@ -1,5 +1,6 @@
 import type { Feature } from '../../session/feature.ts'
 import { addUpgrade } from './cli.ts'
+import { claimRules } from '../../observe/claim-rules.ts'
 
 export const upgrade: Feature = {
   commands: [addUpgrade],
@@ -7,6 +8,16 @@ export const upgrade: Feature = {
     upgrade: {
       keepsMembers: true,
       stopsMembers: true,
+      claim: claimRules(
+        (is) =>
+          is.object({
+            from: is.version,
+            to: is.version,
+            past: is.matching(/^\d{1,20}$/).optional(),
+            downgrade: is.literal(['begun', 'cancelled']).optional(),
+          }),
+        ({ to }) => `upgrade ${to}`,
+      ),
       load: async () => (await import('./recorded.ts')).recordedUpgrade,
     },
   },

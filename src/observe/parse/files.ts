@@ -1,5 +1,4 @@
 import type { ObservedFile, ReachedHost, ObservedFormedMarker } from '../state.ts'
-import { parseOperation } from '../../engine/operation.ts'
 
 const types: Readonly<Record<string, ObservedFile['type']>> = { directory: 'directory', 'symbolic link': 'link' }
 
@@ -62,8 +61,4 @@ export function readFormed(text: string): ObservedFormedMarker {
     // An unreadable record still proves that a cluster was formed, so no bootstrap may replace it.
     return { cluster: '', clusterId: '', token: '', formedAt: '' }
   }
-}
-
-export function readOperation(text: string): ReachedHost['operation'] {
-  return parseOperation(text) ?? { name: 'unreadable', finish: '', args: {}, since: '', controller: '', told: [] }
 }

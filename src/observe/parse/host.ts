@@ -5,8 +5,9 @@ import { layoutOf } from '../../etcd/layout.ts'
 import { readLogIds } from '../../etcd/log-ids.ts'
 import { readAnswers } from '../probe/answers.ts'
 import { readFirewall } from '../network/firewall.ts'
+import { readClaim } from './claim.ts'
 import { readEtcd } from './etcd.ts'
-import { readEntries, readFiles, readRestricted, readSpace, readFormed, readOperation } from './files.ts'
+import { readEntries, readFiles, readRestricted, readSpace, readFormed } from './files.ts'
 import { isRouteSource, readAddress, readListening, readOthers, readPeerAddresses, readPeers } from './network.ts'
 import { readAdded, readProcess, readUnit } from './service.ts'
 import { withoutGiven } from '../service-environment.ts'
@@ -99,7 +100,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
       .map((line) => line.trim())
       .join('\n'),
     formed: files.has(at.formed) ? readFormed(files.get(at.formed)?.text ?? '') : undefined,
-    operation: files.has(at.operation) ? readOperation(files.get(at.operation)?.text ?? '') : undefined,
+    operation: files.has(at.operation) ? readClaim(cluster, files.get(at.operation)?.text ?? '') : undefined,
     etcd: readEtcd(reading.outputs['etcd']),
     storedBytes: readStoredBytes(reading.outputs['etcd']?.stdout ?? ''),
     v2: readV2Keys(reading.outputs['etcd']?.stdout ?? ''),

@@ -32,6 +32,8 @@ export interface FileEdit {
   leadsTo(cluster: Cluster): boolean
   /** The user has agreed to the edit already, so it is only shown. */
   isConfirmed?: boolean
+  /** The edit inserts stored lines, which may be code. Checking it imports the file, so the user must agree first. */
+  insertsCode?: boolean
   /** Called after the user has agreed, before the file is written. */
   beforeWriting?(replaced: ReplacedLines): Promise<void>
 }
@@ -61,14 +63,16 @@ export async function changeInventoryFile(
 ): Promise<FileOutcome> {
   const path = realpathSync(file)
   const before = readFileSync(path)
-  const edited = await tryEdit(path, before, change)
+  const propose = async (text: string): Promise<void> => {
+    const message = change.isConfirmed === true ? `edit ${file}` : `proposed edit of ${file}`
+    emit({ type: 'note', message, diff: unifiedDiff(file, decodeText(before, path), text) })
+    if (change.isConfirmed !== true && !(await ask.confirm(`Edit ${file} as shown?`, '--yes'))) throw notConfirmed()
+  }
+  const edited = await tryEdit(path, before, change, propose)
   if ('why' in edited) {
     emit({ type: 'warning', message: `${file} was not edited: ${edited.why}`, next: [...change.toMake] })
     return { kind: 'computed' }
   }
-  const message = change.isConfirmed === true ? `edit ${file}` : `proposed edit of ${file}`
-  emit({ type: 'note', message, diff: unifiedDiff(file, decodeText(before, path), edited.text) })
-  if (change.isConfirmed !== true && !(await ask.confirm(`Edit ${file} as shown?`, '--yes'))) throw notConfirmed()
   await change.beforeWriting?.(replacedLines(decodeText(before, path), edited.text))
   if (!readFileSync(path).equals(before))
     throw new DeployError({
@@ -85,16 +89,19 @@ export async function changeInventoryFile(
 async function tryEdit(
   path: string,
   before: Buffer,
-  { edit, toMake, leadsTo }: FileEdit,
+  { edit, toMake, leadsTo, insertsCode = false }: FileEdit,
+  propose: (text: string) => Promise<void>,
 ): Promise<{ text: string; cluster: Cluster } | { why: string }> {
   if (path.endsWith('.json')) return { why: 'the program that generates it would undo the edit; change its input' }
   const source = decodeText(before, path)
   const edited = edit(source)
   if (edited.kind === 'computed') return edited
   refuseUnwritable(path, toMake)
+  if (insertsCode) await propose(edited.text)
   const trial = await tryInventory(path, edited.text)
   if ('why' in trial) return { why: `the edited file would be invalid: ${trial.why}` }
   if (!leadsTo(trial.cluster)) return { why: 'the edited file would have another meaning' }
+  if (!insertsCode) await propose(edited.text)
   return { text: edited.text, cluster: trial.cluster }
 }
 

@@ -75,6 +75,7 @@ export async function returnToInventory(
     },
     toMake: absent.map((node) => `add ${node.name} to nodes again: ${nodeEntry(node.name, node)}`),
     outdated: [],
+    insertsCode: true,
     leadsTo: (cluster) =>
       absent.every((node) => cluster.nodes.some((each) => each.name === node.name && sameEndpoints(each, node))),
   })

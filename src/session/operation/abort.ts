@@ -10,6 +10,7 @@ import { contextOf, type Session } from '../session.ts'
 import { intentOf, noteSuspended } from './record.ts'
 import { unreachable } from '../connect.ts'
 import type { ProbeOf } from '../../observe/probe/parsed.ts'
+import type { ConfirmClaim } from './claims.ts'
 
 export interface AbortOptions {
   /** Cancel the unfinished operation instead of resuming it. */
@@ -25,10 +26,16 @@ export interface Cancellation {
   replaced?(operation: OperationRecord): OperationRecord | undefined
 }
 
+interface Cancelled {
+  name: string
+  isMeant?: (operation: OperationRecord) => boolean
+  confirmClaim: ConfirmClaim
+}
+
 /** Cancels an operation that has not changed any member yet. Reverts the inventory and deletes the record from all hosts. */
 export async function abortOperation(
   session: Session,
-  { name, isMeant = () => true }: { name: string; isMeant?: (operation: OperationRecord) => boolean },
+  { name, isMeant = () => true, confirmClaim }: Cancelled,
   { probes = [], undo, replaced }: Cancellation,
 ): Promise<ExitCode> {
   const { cluster, emit } = session
@@ -52,7 +59,14 @@ export async function abortOperation(
         tried: 'compare the operation record with the hosts and with the member list of etcd',
         next: progress.next,
       })
-    await undo(operation)
+    const verdict = operation.claimed === true ? await confirmClaim(operation, observed) : {}
+    if ('lacks' in verdict)
+      emit({
+        type: 'warning',
+        message: `${cluster.file} was not edited, because only hosts claim the previous values: ${verdict.lacks.join('; ')}`,
+        next: ['if it has the new values, restore the previous ones by hand'],
+      })
+    else await undo({ ...operation, ...verdict })
     const suspended = replaced?.(operation)
     const cancelled = { ...operation, ...(suspended && { suspended }) }
     await withdrawIntent(intentOf(session, cancelled), { ...context, signal })

@@ -34,12 +34,16 @@ export function suspendIfPossible(other: OperationRecord): OperationRecord | 'in
 export async function reachedAmid({ cluster, state }: LocalCluster): Promise<Map<NodeName, readonly SshTarget[]>> {
   const recorded = await state.record.read()
   const moving = recorded?.suspended ?? recorded
-  return reachedAt(cluster, moving && traitsOf(moving).movesHosts ? movesRecorded(moving) : [])
+  return reachedAt(
+    cluster,
+    moving && moving.claimed !== true && traitsOf(moving).movesHosts ? movesRecorded(moving) : [],
+  )
 }
 
 export function noteSuspended({ emit }: Pick<Session, 'emit'>, { suspended }: OperationRecord): void {
   if (suspended === undefined) return
-  emit({ type: 'note', message: `${suspended.name} is still unfinished; resume it with: ${suspended.finish}` })
+  const claim = suspended.claimed === true ? ', as hosts claim' : ''
+  emit({ type: 'note', message: `${suspended.name} is still unfinished${claim}; resume it with: ${suspended.finish}` })
 }
 
 export function intentOf({ cluster, state }: Session, operation: OperationRecord): Intent {

@@ -11,6 +11,7 @@ import { checkEndedMembers } from '../../preflight/ended-members.ts'
 import { recordedOperation, checkUnfinished, abortLine } from '../../preflight/unfinished.ts'
 import { abortOperation, type AbortOptions, type Cancellation } from './abort.ts'
 import { checkController, type Needs } from './check-controller.ts'
+import { ownRecord, type ConfirmClaim } from './claims.ts'
 import { intentOf, noteSuspended, type PauseOptions } from './record.ts'
 import { knownOperation, differencesOf, progressOf } from './registry.ts'
 import type { ChangeOptions } from '../options.ts'
@@ -36,6 +37,8 @@ export interface Operation {
   name: string
   /** Returns false if the unfinished operation is for another member than the command line names. */
   isMeant?(record: OperationRecord): boolean
+  /** Runs if only hosts have the record of this operation, also before `--abort`. */
+  confirmClaim: ConfirmClaim
   /** For `--abort`, which can cancel the operation before it has changed a member. */
   cancellation?: Cancellation
   /** Reads the hosts, for `decide`. */
@@ -51,6 +54,8 @@ export interface Found {
   observed: ObservedState
   /** The record of the run that this one resumes. */
   own: OperationRecord | undefined
+  /** Only hosts had `own`, so this user has not answered its questions yet. */
+  wasClaimed?: true | undefined
   /** The operation that is suspended until this one has ended. */
   suspended: OperationRecord | undefined
 }
@@ -99,7 +104,7 @@ export async function runOperation(
   await session.sharing?.beforeApplying('all')
   const observed = await operation.observe()
   if (traitsOf(operation).formsNewCluster !== true) refuseWithoutLogin(session.cluster, observed)
-  const found = { observed, ...(await findRecords(session, operation, observed)) }
+  const found = { observed, ...(await findRecords(session, options, operation, observed)) }
   const plan = await operation.decide(found)
   if (plan === undefined) return exitCode.done
   refuse(session, (await plan.check?.()) ?? [])
@@ -162,16 +167,18 @@ async function keepFirst(session: Session, plan: Plan, record: OperationRecord, 
 
 async function findRecords(
   session: Session,
-  { name, isMeant, suspend }: Operation,
+  options: OperationOptions,
+  { name, isMeant, confirmClaim, suspend }: Operation,
   observed: ObservedState,
-): Promise<Pick<Found, 'own' | 'suspended'>> {
+): Promise<Omit<Found, 'observed'>> {
   const { cluster } = session
   const record = await recordedOperation(session.state, observed)
   if (record === undefined) return { own: undefined, suspended: undefined }
   if (record.name === name) {
     refuse(session, checkUnfinished(record, isMeant?.(record) === false ? undefined : name, observed))
-    refuse(session, await checkRecord(cluster, record, observed))
-    return { own: record, suspended: record.suspended }
+    const own = record.claimed ? ownRecord(record, await confirmClaim(record, observed), observed, options) : record
+    refuse(session, await checkRecord(cluster, own, observed))
+    return { own, suspended: own.suspended, wasClaimed: record.claimed }
   }
   const suspended = suspend?.(record, observed) ?? 'in the way'
   if (suspended === 'in the way') {

@@ -47,6 +47,8 @@ export function convert(options: ConvertOptions): Promise<ExitCode> {
     let members = { cluster: session.cluster, isRootLent: false }
     return runOperation(session, options, {
       name: operationName,
+      // The record has no arguments, and `decide` asks again.
+      confirmClaim: () => ({}),
       cancellation: { undo: () => Promise.resolve() },
       observe: async () => {
         const { observed, ...read } = await observeAsRoot(session, options)
@@ -75,7 +77,7 @@ async function observeAsRoot(
 async function decide(
   session: Session,
   options: ConvertOptions,
-  { observed, own, isRootLent }: Found & { isRootLent: boolean },
+  { observed, own, wasClaimed, isRootLent }: Found & { isRootLent: boolean },
 ): Promise<Plan | undefined> {
   const { cluster, emit, ask } = session
   const open = reachedHosts(observed).flatMap(([name, on]) =>
@@ -126,7 +128,7 @@ async function decide(
     needs: { secrets: own === undefined },
     ask: async () => {
       if (pairs.length > 0) await askForConsent(session, differences, options, finish)
-      if (own !== undefined) return
+      if (own !== undefined && (wasClaimed !== true || etcds.size === 0)) return
       warnOfV2Keys(session, observed)
       for (const message of hostNotes(etcds)) emit({ type: 'note', message })
       const keys = cas.flatMap(({ at, given: key }) => (at === undefined || key ? [] : [`${at.key} on ${at.name}`]))

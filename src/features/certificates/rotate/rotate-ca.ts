@@ -37,6 +37,7 @@ import {
   signAhead,
   warnOfLeftSigner,
 } from '../signer/rotation.ts'
+import { confirmedIf, type Verdict } from '../../../session/operation/claims.ts'
 
 /** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
@@ -48,9 +49,20 @@ export async function rotateCaOf(session: Session, options: RotateOptions): Prom
   if (options.to === 'imported' && store.next !== undefined) await store.beginCa({ from: 'imported' })
   return runOperation(session, options, {
     name: rotationName,
+    confirmClaim: (claim) => confirmRotation(store, claim, options),
     observe: () => observeHosts(session),
     decide: (found) => decide(session, options, store, found),
   })
+}
+
+/** The CA to which `--abort` returns comes from `pki/`: a host could name one that was replaced because its key had leaked. */
+function confirmRotation(store: PkiStore, { args }: OperationRecord, options: RotateOptions): Verdict {
+  // Once `pki/` trusts only one CA, the recorded one only tells the last stage from the first, and no command returns to it.
+  const isLastStage =
+    store.next === undefined &&
+    store.authorities.some(({ generation }) => generation === args['from'] && generation < store.generation)
+  const isRepeated = options.abort === true || (options.continue !== true && args['direction'] !== 'back')
+  return confirmedIf(isRepeated, { args: { from: isLastStage ? args['from'] : beganAt(store, undefined) } })
 }
 
 async function decide(

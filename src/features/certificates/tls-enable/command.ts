@@ -18,6 +18,7 @@ import { runOperation, type Found, type OperationOptions, type Plan } from '../.
 import { withSession, type Session } from '../../../session/session.ts'
 import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
 import { afterRun, checkAfterRun, type AfterRunOptions } from '../../../session/after-run.ts'
+import { confirmedIf } from '../../../session/operation/claims.ts'
 
 export interface TlsEnableOptions extends OperationOptions, AfterRunOptions {
   mode?: 'mutual' | 'server'
@@ -30,6 +31,10 @@ export function tlsEnable(options: TlsEnableOptions): Promise<ExitCode> {
   return withSession({ command: operationName }, options, (session) =>
     runOperation(session, options, {
       name: operationName,
+      confirmClaim: ({ args }) => {
+        const isRepeated = options.continue !== true && modeOf(session.cluster, undefined, options) === args['mode']
+        return confirmedIf(options.abort === true || isRepeated, { finish: finishOf(options) })
+      },
       cancellation: { undo: () => undo(session) },
       observe: () => observeHosts(session),
       decide: (found) => decide(session, options, found),
@@ -57,7 +62,7 @@ async function decide(
   }
   const mode = modeOf(before, own, options)
   const cluster = { ...before, tls: { ...before.tls, mode } }
-  const finish = `etcd-deploy tls enable --continue${namedInventory(options)}`
+  const finish = finishOf(options)
   const passes = options.continue === true || options.pause === false
   const deliveries = new PauseDeliveries(cluster, options)
   return {
@@ -90,6 +95,10 @@ async function decide(
       deliveries.refuseIfHeld(operationName, finish)
     },
   }
+}
+
+function finishOf(options: TlsEnableOptions): string {
+  return `etcd-deploy tls enable --continue${namedInventory(options)}`
 }
 
 function modeOf(cluster: Cluster, own: OperationRecord | undefined, options: TlsEnableOptions): 'mutual' | 'server' {

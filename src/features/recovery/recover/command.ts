@@ -19,6 +19,7 @@ export function recover(options: RecoverOptions): Promise<ExitCode> {
   return runRestoration(options, {
     command: recoverName,
     name: recoverName,
+    source: options.from,
     suspend: remainderForRecover,
     plan: (session, found) => planRecovery(session, options, found),
   })

@@ -7,6 +7,7 @@ import { adviceLines, cleanLine } from '../../../ui/text.ts'
 import { bytesText, countText } from '../../../ui/units.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
+import { claimCaution } from '../../../preflight/unfinished.ts'
 
 /** Formats the status: a headline, a table, then a line for each problem. */
 export function statusText(status: ClusterStatus, shown: Shown, sections: readonly StatusSection[]): string {
@@ -109,8 +110,12 @@ function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): 
 
 function operationLines({ operation }: ClusterStatus, colors: Colors): string[] {
   if (operation === null) return []
-  const { name, finish, abort, since, controller, seenOn, stands, runBy } = operation
-  const begun = [since && `since ${since}`, controller && `by ${controller}`, `seen on ${seenOn.join(', ')}`]
+  const { name, finish, abort, since, controller, seenOn, stands, runBy, claimed } = operation
+  const begun = [
+    since && `since ${since}`,
+    controller && `by ${controller}`,
+    `${claimed ? 'claimed by' : 'seen on'} ${seenOn.join(', ')}`,
+  ]
   const kind = runBy === undefined ? 'unfinished operation' : 'operation in progress'
   const about = [
     markedLine('!', null, `${kind}: ${name} (${begun.filter((part) => part !== '').join(', ')})`, colors),
@@ -119,6 +124,7 @@ function operationLines({ operation }: ClusterStatus, colors: Colors): string[] 
   if (runBy !== undefined) return [...about, `    wait until this run has ended: ${cleanLine(runBy)}`]
   return [
     ...about,
+    ...(claimed ? [`    ${claimCaution}`] : []),
     ...(finish === '' ? [] : [`    finish it: ${cleanLine(finish)}`]),
     ...(abort === null ? [] : [`    or cancel it, if that is still possible: ${cleanLine(abort)}`]),
   ]

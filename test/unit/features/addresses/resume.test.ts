@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { changeBackLine } from '../../../../src/features/addresses/recorded.ts'
+import { changeBackLine } from '../../../../src/features/addresses/change-line.ts'
 import { resumeMoves, wishesWhileMoving } from '../../../../src/features/addresses/resume.ts'
 import { movesOf, wishesOf, type AddressArguments } from '../../../../src/features/addresses/arguments.ts'
 import { DeployError } from '../../../../src/base/errors.ts'

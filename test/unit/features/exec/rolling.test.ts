@@ -37,14 +37,13 @@ test.each([
 const job: Job = { words: ['echo', 'a b'], sudo: false, reboot: 'never', on: ['node1', 'node2'] }
 const record = beginOperation({ name: 'exec --rolling', args: job, finish: 'etcd-deploy exec --rolling --continue' })
 
-test.each<[string, Job | undefined, boolean, boolean]>([
-  ['the same command on another controller', { ...job, on: ['node2', 'node1'] }, false, true],
-  ['other words', { ...job, words: ['echo', 'a', 'b'] }, true, false],
-  ['another user', { ...job, sudo: true }, true, false],
-  ['--continue', undefined, true, true],
-  ['--continue with a record that only hosts have', undefined, false, false],
-])('whether %s resumes a run', (_, typed, isLocal, resumes) => {
-  expect(checkSameJob(record, typed, isLocal ? record : undefined).length === 0).toBe(resumes)
+test.each<[string, Job | undefined, boolean]>([
+  ['the same command', { ...job, on: ['node2', 'node1'] }, true],
+  ['other words', { ...job, words: ['echo', 'a', 'b'] }, false],
+  ['another user', { ...job, sudo: true }, false],
+  ['--continue', undefined, true],
+])('whether %s resumes a run', (_, typed, resumes) => {
+  expect(checkSameJob(record, typed).length === 0).toBe(resumes)
 })
 
 test.each(['exec', 'exec --rolling', 'exec --reboot -- true', 'exec --rolling --reboot=soon -- true'])(

@@ -1,0 +1,42 @@
+import { sameEndpoints, wished, type Move } from '../../inventory/move.ts'
+
+/** Returns the command that gives the members their old addresses back, or the steps if no single command can do that. */
+export function changeBackLine(moves: readonly Move[]): string {
+  if (moves.length === 0) return 'etcd-deploy change-ip'
+  const back = moves.map(turnedRound)
+  const words = nodeWords(back) ?? mapWords(back)
+  if (words !== undefined) return `etcd-deploy change-ip ${words}`
+  return 'finish the change first, then restore the previous addresses and ports in the inventory, and run etcd-deploy change-ip'
+}
+
+/** Prefers `--map`, which also names the old addresses. If no arguments can express the moves, the inventory must have them. */
+export function changeWords(moves: readonly Move[]): string {
+  return `change-ip ${mapWords(moves) ?? nodeWords(moves) ?? ''}`.trim()
+}
+
+export function turnedRound({ node, from, to }: Move): Move {
+  return { node, from: to, to: from }
+}
+
+function nodeWords([move, ...more]: readonly Move[]): string | undefined {
+  if (move === undefined || more.length > 0) return undefined
+  const { node, from, to } = move
+  const hasOne = [from, to].every(({ peer, client }) => peer.address === client.address)
+  if (hasOne && from.peer.port === to.peer.port && from.client.port === to.client.port)
+    return `${node} ${to.peer.address}`
+  const flags = (['peer', 'client'] as const).flatMap((kind) => [
+    ...(from[kind].address === to[kind].address ? [] : [`--${kind} ${to[kind].address}`]),
+    ...(from[kind].port === to[kind].port ? [] : [`--${kind}-port ${to[kind].port}`]),
+  ])
+  return `${node} ${flags.join(' ')}`
+}
+
+/** `--map` replaces addresses everywhere, so it can neither change ports nor give one address two new ones. */
+function mapWords(moves: readonly Move[]): string | undefined {
+  const pairs = moves.flatMap(({ from, to }) =>
+    (['peer', 'client'] as const).map((kind) => [from[kind].address, to[kind].address] as const),
+  )
+  const replace = new Map(pairs.filter(([before, after]) => before !== after))
+  const isExact = moves.every(({ node, from, to }) => sameEndpoints(wished(from, { node, replace }), to))
+  return isExact && replace.size > 0 ? `--map ${[...replace].map((pair) => pair.join('=')).join(',')}` : undefined
+}

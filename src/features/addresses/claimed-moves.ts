@@ -1,0 +1,33 @@
+import { isLoopback, isWildcard } from '../../etcd/urls.ts'
+import { addressesOf, endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
+import type { Unconfirmed } from '../../session/operation/claims.ts'
+import type { Session } from '../../session/session.ts'
+
+/**
+ * The addresses of a move get into certificates and the inventory, so none may come from a host alone. The target must be in the inventory
+ * or follow from the command line. The old addresses may also be those in `pki/`. Returns undefined if that holds for all moves.
+ */
+export async function unconfirmedMoves(
+  { cluster, state }: Session,
+  moves: readonly Move[],
+  { wishes, cancels }: { wishes: readonly Wish[]; cancels: boolean },
+): Promise<Unconfirmed | undefined> {
+  const members = (await state.openPki())?.formed?.members ?? []
+  const isConfirmed = ({ node, from, to }: Move): boolean => {
+    const listed = cluster.nodes.find(({ name }) => name === node)
+    if (listed === undefined) return false
+    const typed = wishes.filter((wish) => wish.node === node).flatMap((wish) => [wish, reversed(wish)])
+    const places = [listed, ...typed.map((wish) => wished(endpoints(listed), wish))]
+    const known = [...places, ...members.filter(({ name }) => name === node)].flatMap(addressesOf)
+    const isKnown = (address: string): boolean => known.includes(address) || isWildcard(address) || isLoopback(address)
+    return addressesOf(from).every(isKnown) && (cancels || places.some((place) => sameEndpoints(place, to)))
+  }
+  const others = moves.filter((move) => !isConfirmed(move))
+  if (others.length === 0) return undefined
+  return { lacks: others.map(({ node, from, to }) => `${node} moves from ${placeIn(from)} to ${placeIn(to)}`) }
+}
+
+/** The inventory may have either end of `--map OLD=NEW`. */
+function reversed({ node, replace = new Map<string, string>() }: Wish): Wish {
+  return { node, replace: new Map([...replace].map(([before, after]) => [after, before])) }
+}

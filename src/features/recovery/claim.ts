@@ -1,0 +1,65 @@
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { claimRules } from '../../observe/claim-rules.ts'
+import type { Values } from '../../observe/parse/values.ts'
+import { recoverName } from './operation-names.ts'
+
+const backupName = /^\d{4}-\d\d-\d\dT[\w.:-]{1,200}$/
+
+/** A claim names the chosen data only by its checksum, or by its place on a host. Files of the controller and edits are dropped. */
+export function restorationClaim(name: string) {
+  return claimRules(argumentsOf, (args) => {
+    const gone = args.gone.length === 0 ? '' : ` --gone ${[...new Set(args.gone.map((each) => each.name))].join(',')}`
+    if (name === recoverName) return `${name}${gone} --from ${sourceWord(args) ?? 'FILE'}`
+    return `${name} ${args.from ?? 'FILE'}${gone}`
+  })
+}
+
+interface Chosen {
+  survivors: readonly string[]
+  source?: { label: string } | undefined
+  onHost?: { host: string } | undefined
+}
+
+/** The backup or the node that has the data of a recovery. Returns undefined if only a file of the controller has it. */
+export function sourceWord({ survivors, source, onHost }: Chosen): string | undefined {
+  const words = source?.label.split(/[ ,]/) ?? []
+  return words.find((word) => backupName.test(word)) ?? onHost?.host ?? words.find((word) => survivors.includes(word))
+}
+
+function argumentsOf(is: Values, cluster: Cluster) {
+  const data = is.object({
+    label: is.matching(/^\w[\w ,.:-]{0,250}$/).catch('a file'),
+    sha256: is.sha256.optional(),
+    revision: is.count,
+  })
+  const file = is.object({
+    host: is.name,
+    path: is.matching(/^\/[^\p{C}]{1,1000}$/u),
+    sizeBytes: is.count,
+    inode: is.matching(/^\d{1,20}$/).optional(),
+  })
+  return is.object({
+    clusterId: is.id.optional(),
+    gone: is.list(is.object({ name: is.name, peer: is.place, client: is.place })).default([]),
+    survivors: is.list(is.name).default([]),
+    members: is.matching(/^[\w.:/=,[\]-]{0,20000}$/).default(''),
+    sha256: is.sha256.optional(),
+    from: is.matching(backupName).optional().catch(undefined),
+    source: data.optional(),
+    rescued: data.optional(),
+    onHost: file.refine((each) => isOwnData(cluster, each)).optional(),
+    raise: is.count.optional(),
+    hasNewCa: is.literal(true).optional(),
+  })
+}
+
+/** A host must not make another one restore, and so hand over, any other file than a database or a backup of this cluster. */
+function isOwnData(cluster: Cluster, { host, path }: { host: string; path: string }): boolean {
+  const isListed = cluster.nodes.some(({ name }) => name === host)
+  const [, data] = /^(.*)\/member(?:\.[\w.-]+)?\/(?:snap\/db|upload-[\da-f]+\.db)$/.exec(path) ?? []
+  // The directories of a host that has left the inventory are unknown, and no command reads its file.
+  if (data !== undefined) return !isListed || data === clusterOn(cluster, host).paths.data
+  const backups = cluster.backup?.directory ?? `/var/backups/${cluster.service.name}`
+  return path.startsWith(`${backups}/`) && backupName.test(path.slice(backups.length + 1))
+}

@@ -1,0 +1,36 @@
+import type { ZodType } from 'zod'
+
+import type { OperationRecord } from '../engine/operation.ts'
+import type { Cluster } from '../inventory/model.ts'
+import type { Values } from './parse/values.ts'
+
+/**
+ * The part of an operation record that a host may supply. Root on a host can write any record there, so the schema admits only names,
+ * addresses, versions and numbers: no code, no command and no path of the controller.
+ */
+export interface ClaimRules<Args = OperationRecord['args']> {
+  /** Keys that the schema lacks are dropped. It must accept its own result, as a suspended claim is written back to the hosts. */
+  args(is: Values, cluster: Cluster): ZodType<Args>
+  /** The words after `etcd-deploy` that repeat the arguments. */
+  command(args: Args): string
+}
+
+/** Infers the arguments of `command` from the schema. `is` has the parts of zod, which `--help` must not load. */
+export function claimRules<Args extends OperationRecord['args']>(
+  args: ClaimRules<Args>['args'],
+  command: ClaimRules<Args>['command'],
+): ClaimRules {
+  return { args, command }
+}
+
+let declared: ReadonlyMap<string, { claim: ClaimRules }> | undefined
+
+export function declareClaims(all: ReadonlyMap<string, { claim: ClaimRules }>): void {
+  declared = all
+}
+
+/** Returns undefined for an operation that this version does not know. */
+export function claimRulesOf(name: string): ClaimRules | undefined {
+  if (declared === undefined) throw new Error('declareClaims was not called')
+  return declared.get(name)?.claim
+}

@@ -1,0 +1,52 @@
+import * as z from 'zod'
+
+import { parseVersion } from '../../etcd/releases/versions.ts'
+import { addressProblem, listenProblem } from '../../inventory/address.ts'
+import { nameProblem } from '../../inventory/names.ts'
+
+const matching = (pattern: RegExp) => z.string().regex(pattern)
+const without = (problemOf: (text: string) => string | undefined) =>
+  z.string().refine((text) => text.length <= 254 && problemOf(text) === undefined)
+/** An inventory has at most 50 nodes. */
+const list = <T extends z.ZodType>(item: T) => z.array(z.unknown()).max(100).pipe(z.array(item))
+
+const name = without(nameProblem)
+const address = without(addressProblem)
+const place = z.object({ address, port: z.int().min(1).max(65_535) })
+const peer = place.extend({ listen: without(listenProblem), alsoListen: list(without(listenProblem)).exactOptional() })
+const client = peer.extend({ loopback: z.literal([false, 'http']).exactOptional(), advertise: list(address) })
+const endpoints = z.object({ peer, client })
+
+/** Schemas for values that hosts send. A shell, a path and a string of TypeScript can take each of these texts as it is. */
+export const values = {
+  object: z.object,
+  literal: z.literal,
+  flag: z.boolean(),
+  count: z.int().nonnegative(),
+  /** For a value that further code checks. */
+  unchecked: z.unknown(),
+  list,
+  matching,
+  name,
+  place,
+  endpoints,
+  moves: list(z.object({ node: name, from: endpoints, to: endpoints })),
+  /** Of a member or a cluster. */
+  id: matching(/^[\da-f]{1,16}$/),
+  sha256: matching(/^[\da-f]{64}$/),
+  version: z.string().refine((text) => parseVersion(text) === text),
+  time: z.iso.datetime({ offset: true }).max(40),
+  /** The user and the machine of a controller. */
+  controller: matching(/^\w[\w.@-]{0,199}$/),
+}
+
+export type Values = typeof values
+
+/** Returns undefined if the text is no JSON that matches the schema. */
+export function parseJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
+  try {
+    return schema.safeParse(JSON.parse(text)).data
+  } catch {
+    return undefined
+  }
+}
