@@ -16,7 +16,8 @@ export interface Locks {
 export class AnotherRun extends DeployError {
   readonly holder: string
 
-  constructor(host: string, holder: string) {
+  constructor(host: string, answer: string) {
+    const holder = answer.slice(0, 500).replaceAll(/\p{C}/gu, '')
     super({
       code: 'cluster-locked',
       message: 'another run is changing this cluster',

@@ -1,6 +1,10 @@
 import * as z from 'zod'
 
-/** Parsers for the output of etcdctl 3.3 to 3.7. They return undefined for invalid output, and never throw. */
+import { plainWord } from '../base/plain-word.ts'
+import { reportedVersion } from './releases/reported-version.ts'
+import { isPlainUrl } from './urls.ts'
+
+/** Parsers for the output of etcdctl 3.3 to 3.7. They return undefined for invalid output, and never throw. Names, URLs and versions are safe in a suggested command. */
 
 export interface MemberList {
   clusterId: string
@@ -127,22 +131,28 @@ const id = uint64.refine((value) => value !== 0n).transform((value) => value.toS
 const idOrZero = count.transform((value) => value.toString(16))
 const size = uint64.max(BigInt(Number.MAX_SAFE_INTEGER)).transform(Number)
 const texts = z.array(z.string()).default([])
+const urls = texts.transform((all) => all.filter(isPlainUrl).slice(0, 100))
+const version = z.string().refine((text) => reportedVersion(text) !== undefined)
+// etcd prints an empty text for a version that is not set.
+const optionalVersion = z.string().optional().transform(reportedVersion)
 const flag = z.boolean().default(false)
 
 const memberList = z
   .object({
     header: z.object({ cluster_id: id }),
-    members: z.array(
-      z
-        .object({ ID: id, name: z.string().default(''), peerURLs: texts, clientURLs: texts, isLearner: flag })
-        .transform(({ ID, name, peerURLs, clientURLs, isLearner }): MemberEntry => ({
-          id: ID,
-          name,
-          peerUrls: peerURLs,
-          clientUrls: clientURLs,
-          isLearner,
-        })),
-    ),
+    members: z
+      .array(
+        z
+          .object({ ID: id, name: z.string().default(''), peerURLs: urls, clientURLs: urls, isLearner: flag })
+          .transform(({ ID, name, peerURLs, clientURLs, isLearner }): MemberEntry => ({
+            id: ID,
+            name: plainWord(name),
+            peerUrls: peerURLs,
+            clientUrls: clientURLs,
+            isLearner,
+          })),
+      )
+      .max(1000),
   })
   .transform(({ header, members }): MemberList => ({ clusterId: header.cluster_id, members }))
 
@@ -152,7 +162,7 @@ const statuses = z.array(
       Endpoint: z.string(),
       Status: z.object({
         header: z.object({ cluster_id: id, member_id: id, revision: count }),
-        version: z.string(),
+        version,
         leader: id.optional(),
         isLearner: flag,
         raftTerm: count,
@@ -161,8 +171,8 @@ const statuses = z.array(
         dbSize: size.default(0),
         dbSizeInUse: size.optional(),
         dbSizeQuota: size.optional(),
-        storageVersion: z.string().optional(),
-        downgradeInfo: z.object({ targetVersion: z.string().optional() }).optional(),
+        storageVersion: optionalVersion,
+        downgradeInfo: z.object({ targetVersion: optionalVersion }).optional(),
         errors: texts,
       }),
     })
@@ -182,7 +192,7 @@ const statuses = z.array(
       quotaBytes: status.dbSizeQuota,
       storageVersion: status.storageVersion,
       downgradeTo: status.downgradeInfo?.targetVersion,
-      errors: status.errors,
+      errors: status.errors.slice(0, 100),
     })),
 )
 

@@ -11,6 +11,9 @@ export type Starter =
   | { kind: 'container' }
   | { kind: 'unknown' }
 
+/** The names that systemd allows. Suggested commands have them. */
+export const unitName = /^\w[\w:.@\\-]{0,254}$/
+
 /** `as unit etcd.service` */
 export function starterText(starter: Starter): string {
   switch (starter.kind) {

@@ -69,10 +69,16 @@ function clientAddresses(client: Pick<ClientEndpoint, 'listen' | 'alsoListen' | 
   return addsNone ? named : [...named, '127.0.0.1']
 }
 
-/** Returns undefined if the text is no URL. */
+/** Whether a URL from a host may appear in a suggested command. A URL parser alone accepts quotes and `;` in the name of a host. */
+export function isPlainUrl(text: string): boolean {
+  return /^[a-z]{1,10}:[\w.:/@+[\]-]{1,500}$/i.test(text) && placeIn(text) !== undefined
+}
+
+/** Returns undefined if the text is no URL, or if it has no plain address: that may get into an inventory or the arguments of ssh. */
 export function placeIn(text: string): { address: string; port: number } | undefined {
   if (!URL.canParse(text)) return undefined
   const { hostname, port, protocol } = new URL(text)
+  if (!/^(?!-)[\w.:[\]-]{0,254}$/.test(hostname)) return undefined
   const standardPort = protocol === 'https:' ? 443 : 80
   return { address: hostname.replaceAll(/[[\]]/g, ''), port: port === '' ? standardPort : Number(port) }
 }

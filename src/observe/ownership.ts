@@ -3,6 +3,7 @@ import { hasMemberData } from './member-data.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { Cluster, HostCluster } from '../inventory/model.ts'
 import type { ReachedHost } from './state.ts'
+import { plainPath } from '../base/plain-word.ts'
 
 /** A part of a host that this cluster has, or will have. */
 export type Part = 'unit' | 'settings' | 'wrapper' | 'binaries'
@@ -71,7 +72,9 @@ export function pathsInUse(cluster: Cluster, on: ReachedHost): PathsInUse | unde
   const config = /^EnvironmentFile=(.+)\/etcd\.env$/m.exec(text)?.[1]
   if (data === undefined || config === undefined) return undefined
   // A running process proves its data directory, also if its unit was written again since.
-  return { data: on.process?.environment['ETCD_DATA_DIR'] ?? data, wal, config }
+  const inUse = on.process?.environment['ETCD_DATA_DIR'] ?? data
+  // Suggested commands have these paths.
+  return { data: plainPath(inUse), wal: wal && plainPath(wal), config: plainPath(config) }
 }
 
 /** The directory of the member's settings, if it is not the one in the inventory. */

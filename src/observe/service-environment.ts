@@ -57,6 +57,8 @@ export function givenVariables(added: AddedToService, env: string): GivenVariabl
 /** systemd expands patterns (`*.env`) and specifiers (`%n`) in these paths. */
 function isNamed(path: string, files: readonly string[]): boolean {
   return files.some((file) => {
+    // Matching many wildcards can take years. The host has listed this file, so it then counts as named.
+    if (file.length + path.length > 1000 || file.split(/[*%]/).length > 4) return true
     const pattern = file.replaceAll(/%.|[\\^$.*+?()[\]{}|]/g, (found) =>
       found.startsWith('%') || found === '*' ? '.*' : found === '?' ? '.' : `\\${found}`,
     )
@@ -65,7 +67,7 @@ function isNamed(path: string, files: readonly string[]): boolean {
 }
 
 export function isForEtcd(name: string): boolean {
-  return name.startsWith('ETCD_') || name === 'GOMAXPROCS'
+  return /^(ETCD_\w*|GOMAXPROCS)$/.test(name)
 }
 
 /**

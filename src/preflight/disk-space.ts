@@ -65,7 +65,7 @@ export const binariesMiB = 80
 
 /** `member replace` and `down` keep the previous data. While the cluster has quorum, it is not needed. */
 function copiesToDelete(host: string, path: string, { dataEntries }: ReachedHost): string[] {
-  const copies = dataEntries.filter((entry) => entry.startsWith('member.')).map((entry) => `${path}/${entry}`)
+  const copies = dataEntries.filter((entry) => /^member\.[\w.-]+$/.test(entry)).map((entry) => `${path}/${entry}`)
   return copies.length === 0
     ? []
     : [

@@ -94,11 +94,14 @@ function formerConfigProblems(cluster: Cluster, observed: ObservedState): Proble
   })
   return [...Map.groupBy(found, ({ config }) => config)].map(([config, same]) => {
     const { tlsDir, adminDir } = layoutOf({ ...cluster, paths: { ...cluster.paths, config } })
-    return warningOn(same.map(({ host }) => host).join(', '), {
+    const hosts = same.map(({ host }) => host)
+    // The path is the word of these hosts, so no other host may get the command.
+    const on = hosts.length === cluster.nodes.length ? '' : `--on ${hosts.join(',')} `
+    return warningOn(hosts.join(', '), {
       message: `the inventory sets paths.config to ${cluster.paths.config}; the private keys in ${tlsDir} and ${adminDir} stay there`,
       next: [
         'after up, delete them; this command keeps them while a member still uses them:',
-        `  etcd-deploy exec --sudo -- sh -c 'grep -qsF ${tlsDir}/ /proc/[0-9]*/environ || rm -r ${tlsDir} ${adminDir}'`,
+        `  etcd-deploy exec --sudo ${on}-- sh -c 'grep -qsF ${tlsDir}/ /proc/[0-9]*/environ || rm -r ${tlsDir} ${adminDir}'`,
       ],
     })
   })

@@ -27,8 +27,11 @@ function withoutEscapes(text: string): string {
 
 /** Like `clean`, but on one line of at most `max` columns. */
 export function cleanLine(text: string, max = 500): string {
-  const joined = clean(text).replace(/\s*\n\s*/g, ' ')
-  return cut(joined.trim(), max)
+  // A regular expression for the spaces around line breaks needs quadratic time.
+  const lines = clean(text)
+    .split('\n')
+    .map((line) => line.trim())
+  return cut(lines.filter((line) => line !== '').join(' '), max)
 }
 
 /** A warning or note must be read to its end, so only a flood from a host is cut. */
@@ -36,9 +39,9 @@ export function remarkLine(text: string): string {
   return cleanLine(text, 5000)
 }
 
-/** Advice contains commands that users paste, so its lines are never joined, wrapped or cut. */
+/** Advice contains commands that users paste, so its lines are never joined, wrapped or cut. A host's carriage return begins no line. */
 export function adviceLines(next: readonly string[]): string[] {
-  return next.flatMap((step) => clean(step).split('\n'))
+  return next.flatMap((step) => clean(step.replaceAll('\r', '')).split('\n'))
 }
 
 /** Returns the last lines, which are usually the most useful ones of a host's output. */

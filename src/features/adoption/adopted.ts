@@ -1,7 +1,9 @@
-import type { Starter } from '../../etcd/found-member.ts'
+import { unitName, type Starter } from '../../etcd/found-member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { ReachedHost } from '../../observe/state.ts'
+import { isPlainUrl } from '../../etcd/urls.ts'
+import { parseJson, values as is } from '../../observe/parse/values.ts'
 
 /** The record of a conversion, which its host keeps for `adopt --revert`. */
 export interface Adopted {
@@ -17,11 +19,22 @@ export interface Adopted {
 }
 
 export function readAdopted(cluster: Cluster, on: ReachedHost | undefined): Adopted | undefined {
-  const text = on?.files.get(layoutOf(cluster).adopted)?.text
-  if (text === undefined) return undefined
-  try {
-    return JSON.parse(text) as Adopted
-  } catch {
-    return undefined
-  }
+  return parseJson(adopted, on?.files.get(layoutOf(cluster).adopted)?.text ?? '')
 }
+
+const [path, unit] = [is.matching(/^[^\p{C}]{0,4096}$/u), is.matching(unitName)]
+const adopted = is.object({
+  starter: is
+    .object({ kind: is.literal('unit'), name: unit, file: path, isPackaged: is.flag, isEnabled: is.flag })
+    .or(is.object({ kind: is.literal('shared'), name: unit, others: is.list(is.text) }))
+    .or(is.object({ kind: is.literal('manifest'), file: path }))
+    .or(is.object({ kind: is.literal(['pod', 'container', 'unknown']) })),
+  version: is.version,
+  peerUrl: path.refine(isPlainUrl),
+  executable: path.exactOptional(),
+  revoked: is
+    .matching(/^[\da-f:]{1,200}$/i)
+    .array()
+    .exactOptional(),
+  since: is.time,
+})

@@ -1,12 +1,12 @@
 import { hostname } from 'node:os'
 
-import { z } from 'zod'
-
 import { administrator } from '../../base/own-user.ts'
+import { plainWord } from '../../base/plain-word.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { Script } from '../../host/host.ts'
 import type { Cluster } from '../../inventory/model.ts'
+import { parseJson, values as is } from '../../observe/parse/values.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { contextOf, type Session } from '../../session/session.ts'
 import { dayS } from './interval.ts'
@@ -37,9 +37,15 @@ export interface RunRecord {
 export function newestRecord(cluster: Cluster, observed: ObservedState): RunRecord | undefined {
   const path = layoutOf(cluster).maintained
   return reachedHosts(observed)
-    .flatMap(([, { files }]) => parsed(files.get(path)?.text ?? ''))
-    .toSorted((a, b) => Date.parse(a.lastRun.time) - Date.parse(b.lastRun.time))
+    .flatMap(([, { files }]) => parseJson(recordSchema, files.get(path)?.text ?? '') ?? [])
+    .toSorted((a, b) => rankOf(a) - rankOf(b))
     .at(-1)
+}
+
+/** With a time far in the future, one host could hide for ever that the schedule has stopped. So any other record counts for more. */
+function rankOf({ lastRun, schedule }: RunRecord): number {
+  const isAhead = [lastRun, schedule ?? lastRun].some(({ time }) => Date.parse(time) > Date.now() + dayS * 1000)
+  return isAhead ? 0 : Date.parse(lastRun.time)
 }
 
 /** A run by a person leaves the schedule as it is. Any other counts as scheduled: by default as before, or nightly. */
@@ -77,16 +83,8 @@ async function onAll(session: Session, what: string, script: Script): Promise<st
   return (await Promise.all(failed)).flat()
 }
 
-function parsed(text: string): RunRecord[] {
-  try {
-    return [recordSchema.parse(JSON.parse(text))]
-  } catch {
-    return []
-  }
-}
-
-const run = { time: z.iso.datetime(), controller: z.string() }
-const recordSchema = z.object({
-  lastRun: z.object({ ...run, administrator: z.string(), result: z.enum(['done', 'attention', 'locked', 'failed']) }),
-  schedule: z.object({ ...run, everySeconds: z.int().positive() }).nullable(),
+const run = { time: is.time, controller: is.text.transform(plainWord) }
+const recordSchema = is.object({
+  lastRun: is.object({ ...run, administrator: is.text, result: is.literal(['done', 'attention', 'locked', 'failed']) }),
+  schedule: is.object({ ...run, everySeconds: is.count.positive().max(36_500 * dayS) }).nullable(),
 })

@@ -15,7 +15,7 @@ export const members: Feature = {
     'member remove': {
       skipsLostHosts: true,
       claim: claimRules(
-        (is) => is.object({ node: is.name, id: is.id.or(is.literal('')) }),
+        (is) => is.object({ node: is.word, id: is.id.or(is.literal('')) }),
         ({ node }) => `member remove ${node}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedRemoval,

@@ -1,3 +1,4 @@
+import { plainWord } from '../../base/plain-word.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -36,7 +37,7 @@ export function leaverNamed(
  */
 export function memberNamed(cluster: Cluster, word: string, observed: ObservedState): MemberEntry | undefined {
   const members = memberList(observed) ?? []
-  const named = members.filter(({ name }) => name === word && word !== '')
+  const named = members.filter(({ name }) => name === plainWord(word) && word !== '')
   const isNode = cluster.nodes.some(({ name }) => name === word)
   if (!isNode && named.length === 0) return members.find(({ id }) => isId(id, word))
   // This check finds more than equal names: a host with a copy of another member's data gives that member its own name in etcd.
@@ -58,7 +59,7 @@ export function leaverRecorded({ args }: Pick<OperationRecord, 'args'>): Removed
 }
 
 export function isAbout({ name, id }: RemovedMember, word: string): boolean {
-  return name === word || isId(id, word)
+  return name === plainWord(word) || isId(id, word)
 }
 
 /** Accepts the ID as etcdctl prints it, with or without leading zeros. */

@@ -41,7 +41,7 @@ function argumentsOf(is: Values, cluster: Cluster) {
   })
   return is.object({
     clusterId: is.id.optional(),
-    gone: is.list(is.object({ name: is.name, peer: is.place, client: is.place })).default([]),
+    gone: is.list(is.object({ name: is.word, peer: is.place, client: is.place })).default([]),
     survivors: is.list(is.name).default([]),
     members: is.matching(/^[\w.:/=,[\]-]{0,20000}$/).default(''),
     sha256: is.sha256.optional(),

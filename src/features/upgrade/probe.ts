@@ -1,5 +1,6 @@
 import type { ProbeOutput } from '../../engine/playbook.ts'
 import { layoutOf } from '../../etcd/layout.ts'
+import { reportedVersion } from '../../etcd/releases/reported-version.ts'
 import { minorSeries } from '../../etcd/releases/versions.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import { shellFile } from '../../base/shell-file.ts'
@@ -43,8 +44,8 @@ export function readUpgrade(output: ProbeOutput): ObservedUpgrade {
     snapshotIndex: BigInt(`0x${index ?? '0'}`),
     ...(valuesOf('v2').length > 0 && { v2Content: valuesOf('v2') }),
     waiting: valuesOf('waiting')[0],
-    installed: valuesOf('installed')[0],
-    freeKiB: Math.min(...valuesOf('free').map(Number)),
+    installed: reportedVersion(valuesOf('installed')[0]),
+    freeKiB: Math.min(...valuesOf('free').slice(0, 10).map(Number)),
   }
 }
 

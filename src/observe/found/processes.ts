@@ -1,5 +1,6 @@
-import type { Starter } from '../../etcd/found-member.ts'
+import { unitName, type Starter } from '../../etcd/found-member.ts'
 import { readLogIds, type LogIds } from '../../etcd/log-ids.ts'
+import { reportedVersion } from '../../etcd/releases/reported-version.ts'
 import { withoutUtf16 } from '../../base/text-file.ts'
 import { sharedWith, taskOf } from './shared-unit.ts'
 
@@ -79,6 +80,15 @@ export function readProcesses(output: string): FoundProcess[] {
   return blocks.map(processOf)
 }
 
+/** These lines get into the inventory, and from there into the units of other hosts. So none may run or load a program. */
+const tuningLine = new RegExp(
+  `^(${[
+    'Environment=(GOMAXPROCS|GOGC|GOMEMLIMIT|GODEBUG|SSL_CERT_FILE|SSL_CERT_DIR)=[\\w.,:=/@+-]+$',
+    '(Memory|CPU|IO|Limit|IPAddress)[A-Za-z]+=',
+    '(AllowedCPUs|Slice|Nice|OOMScoreAdjust|TasksMax|IPIngressFilterPath|IPEgressFilterPath|RestrictNetworkInterfaces)=',
+  ].join('|')})`,
+)
+
 function processOf(facts: readonly [string, string][]): FoundProcess {
   const all = (name: string): string[] => facts.flatMap(([key, value]) => (key === name ? [value] : []))
   const one = (name: string): string => all(name)[0] ?? ''
@@ -86,7 +96,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
   return {
     pid: one('process'),
     executable: one('executable').replace(/ \(deleted\)$/, ''),
-    version: one('version'),
+    version: reportedVersion(one('version')) ?? '',
     upS: Number(one('up')) || 0,
     cwd: one('cwd'),
     account: one('account'),
@@ -97,7 +107,7 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
     environment: decoded(one('environment'))
       .split('\n')
       .filter((line) => line !== ''),
-    tuning: [...all('tuning'), ...effectiveLimits(all('limit'))],
+    tuning: [...all('tuning'), ...effectiveLimits(all('limit'))].filter((line) => tuningLine.test(line)),
     config: config === '' ? undefined : withoutUtf16(Buffer.from(config, 'base64')).toString(),
     configAgeS: all('config-age')
       .map(Number)
@@ -127,7 +137,8 @@ function processOf(facts: readonly [string, string][]): FoundProcess {
 }
 
 function starterOf(one: (name: string) => string, all: (name: string) => string[]): Starter {
-  const [unit, file, cgroup] = [one('unit'), one('FragmentPath'), one('cgroup')]
+  const [file, cgroup] = [one('FragmentPath'), one('cgroup')]
+  const unit = unitName.test(one('unit')) ? one('unit') : ''
   if (cgroup.includes('kubepods')) {
     const [manifest, ...others] = all('manifest')
     return manifest !== undefined && others.length === 0 ? { kind: 'manifest', file: manifest } : { kind: 'pod' }

@@ -1,6 +1,10 @@
 import type { ObservedFile, ReachedHost, ObservedFormedMarker } from '../state.ts'
+import { parseJson, values as is } from './values.ts'
 
-const types: Readonly<Record<string, ObservedFile['type']>> = { directory: 'directory', 'symbolic link': 'link' }
+const types = new Map<string, ObservedFile['type']>([
+  ['directory', 'directory'],
+  ['symbolic link', 'link'],
+])
 
 /** Files and directories by path, with text and SHA-256 if these were read. */
 export function readFiles(stat: string[], sums: string[], text: string[]): Map<string, ObservedFile> {
@@ -8,7 +12,7 @@ export function readFiles(stat: string[], sums: string[], text: string[]): Map<s
   for (const line of stat) {
     const [path, kind, mode, owner, group, size, modified] = line.split('|')
     if (path === undefined || kind === undefined || modified === undefined) continue
-    const type = kind.startsWith('regular') ? 'file' : (types[kind] ?? 'other')
+    const type = kind.startsWith('regular') ? 'file' : (types.get(kind) ?? 'other')
     const numbers = { mode: Number.parseInt(mode ?? '', 8), size: Number(size), modifiedS: Number(modified) }
     files.set(path, { type, owner: owner ?? '', group: group ?? '', ...numbers })
   }
@@ -49,16 +53,13 @@ export function readEntries(lines: string[]): string[] {
 
 /** Parses the record of the cluster that the host keeps outside the data directory. */
 export function readFormed(text: string): ObservedFormedMarker {
-  try {
-    const {
-      cluster = '',
-      clusterId = '',
-      token = '',
-      formedAt = '',
-    } = JSON.parse(text) as Partial<ObservedFormedMarker>
-    return { cluster, clusterId, token, formedAt }
-  } catch {
-    // An unreadable record still proves that a cluster was formed, so no bootstrap may replace it.
-    return { cluster: '', clusterId: '', token: '', formedAt: '' }
-  }
+  // An unreadable record still proves that a cluster was formed, so no bootstrap may replace it.
+  return parseJson(formed, text) ?? { cluster: '', clusterId: '', token: '', formedAt: '' }
 }
+
+const formed = is.object({
+  cluster: is.name.catch(''),
+  clusterId: is.id.catch(''),
+  token: is.word.catch(''),
+  formedAt: is.time.catch(''),
+})

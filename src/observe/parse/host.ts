@@ -1,4 +1,5 @@
 import { DeployError } from '../../base/errors.ts'
+import { plainWord } from '../../base/plain-word.ts'
 import type { HostReading } from '../../engine/playbook.ts'
 import type { Architecture, Cluster } from '../../inventory/model.ts'
 import { layoutOf } from '../../etcd/layout.ts'
@@ -46,7 +47,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
   const added = readAdded(lines)
   const process = sections.has('process') ? readProcess(lines('process'), lines('environment')) : undefined
   const log = lines('log')[0] ?? ''
-  const clock = Number(lines('clock')[0] ?? Number.NaN) * 1000
+  const clock = Number(/^\d{1,12}(\.\d+)?$/.exec(lines('clock')[0] ?? '')?.[0] ?? Number.NaN) * 1000
   return {
     kind: 'reached',
     recorder,
@@ -59,9 +60,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     machine,
     architecture: architectureOf(machine),
     systemd: Number.parseInt(systemd, 10) || 0,
-    hostNames: [...new Set(lines('names').flatMap((line) => line.trim().split(/\s+/)))].filter(
-      (name) => name !== '' && name !== '(none)',
-    ),
+    hostNames: readHostNames(lines('names')),
     addresses: lines('addresses')
       .map(readAddress)
       .filter((address) => address !== undefined)
@@ -75,7 +74,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     added,
     packages: lines('packages').map((line) => {
       const end = line.indexOf(' ')
-      return { name: line.slice(0, end), status: line.slice(end + 1) }
+      return { name: plainWord(line.slice(0, end)), status: line.slice(end + 1) }
     }),
     process: process && withoutGiven(process, added, files.get(at.env)?.text),
     files,
@@ -112,9 +111,15 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
   }
 }
 
+/** These get into the certificates of the member, so a host must not obtain a wildcard. */
+function readHostNames(lines: readonly string[]): string[] {
+  const names = new Set(lines.flatMap((line) => line.trim().split(/\s+/)))
+  return [...names].filter((name) => /^\w[\w.-]{0,252}$/.test(name)).slice(0, 16)
+}
+
 /** etcd's name for the output of `uname -m`. */
 export function architectureOf(machine: string): Architecture | undefined {
-  return architectures[machine]
+  return Object.hasOwn(architectures, machine) ? architectures[machine] : undefined
 }
 
 const architectures: Readonly<Record<string, Architecture>> = {

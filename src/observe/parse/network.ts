@@ -1,4 +1,5 @@
 import type { ProbeOutput } from '../../engine/playbook.ts'
+import { plainWord } from '../../base/plain-word.ts'
 import { isLoopback } from '../../etcd/urls.ts'
 import { canonicalIp } from '../../pki/sans.ts'
 import { virtualDevice } from '../certificate-addresses.ts'
@@ -13,6 +14,8 @@ export function readAddress(line: string): ObservedAddress | undefined {
   const address = /^[0-9a-f]{32}$/.test(written) ? written.match(/.{4}/g)?.join(':') : written
   const canonical = canonicalIp(address ?? '')
   if (canonical === undefined || isLoopback(canonical)) return undefined
+  if (prefix !== undefined && !(/^\d{1,3}$/.test(prefix) && Number(prefix) <= (canonical.includes(':') ? 128 : 32)))
+    return undefined
   const flags = words.filter((word) => ['secondary', 'dynamic', 'deprecated', 'temporary'].includes(word))
   return { address: canonical, device, ...(prefix === undefined ? {} : { prefix: Number(prefix) }), flags }
 }
@@ -20,7 +23,7 @@ export function readAddress(line: string): ObservedAddress | undefined {
 /** `0: 0B60D50A:094B 00000000:0000 0A … 0 0 12345 …`: little-endian words in hex; the inode last. */
 export function readListening(line: string): (ObservedSocket & { inode: string }) | undefined {
   const fields = line.trim().split(/\s+/)
-  const [hex, port] = fields[1]?.split(':') ?? []
+  const [hex, port] = /^([\da-f]{8}|[\da-f]{32}):([\da-f]{1,4})$/i.exec(fields[1] ?? '')?.slice(1) ?? []
   if (hex === undefined || port === undefined) return undefined
   const bytes = hex.match(/.{8}/g)?.flatMap((word) => word.match(/../g)?.toReversed() ?? []) ?? []
   const address = hex.length === 8 ? bytes.map((byte) => Number.parseInt(byte, 16)).join('.') : ipv6(bytes)
@@ -57,7 +60,7 @@ export function readPeers(output: ProbeOutput | undefined): ReachedHost['peers']
 export function readPeerAddresses(output: ProbeOutput | undefined): NonNullable<ReachedHost['peerAddresses']> {
   return new Map(
     peerLines(output).flatMap(([name, code, address]) => {
-      const found = code === resolves ? (canonicalIp(address ?? '') ?? address) : undefined
+      const found = code === resolves ? (canonicalIp(address ?? '') ?? (address && plainWord(address))) : undefined
       return found === undefined ? [] : [[name, found]]
     }),
   )

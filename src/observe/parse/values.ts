@@ -1,6 +1,7 @@
 import * as z from 'zod'
 
-import { parseVersion } from '../../etcd/releases/versions.ts'
+import { plainWord } from '../../base/plain-word.ts'
+import { reportedVersion } from '../../etcd/releases/reported-version.ts'
 import { addressProblem, listenProblem } from '../../inventory/address.ts'
 import { nameProblem } from '../../inventory/names.ts'
 
@@ -28,14 +29,18 @@ export const values = {
   list,
   matching,
   name,
+  /** The name of a member that is no node of the inventory. */
+  word: z.string().refine((text) => text !== '' && plainWord(text) === text),
   place,
   endpoints,
   moves: list(z.object({ node: name, from: endpoints, to: endpoints })),
   /** Of a member or a cluster. */
   id: matching(/^[\da-f]{1,16}$/),
   sha256: matching(/^[\da-f]{64}$/),
-  version: z.string().refine((text) => parseVersion(text) === text),
-  time: z.iso.datetime({ offset: true }).max(40),
+  version: z.string().refine((text) => reportedVersion(text) !== undefined),
+  time: z.iso.datetime().max(40),
+  /** Free text that is only shown. Unlike the others, it must not get into a command. */
+  text: z.string().transform((text) => text.slice(0, 2000).replaceAll(/\p{C}/gu, '')),
   /** The user and the machine of a controller. */
   controller: matching(/^\w[\w.@-]{0,199}$/),
 }

@@ -66,6 +66,8 @@ function elsewhere(
   const says = desired === undefined ? `no longer sets ${ownKeys}` : `sets ${keysNow} to ${desired}`
   const restore =
     is === undefined ? `remove ${keysNow} from the inventory again` : `restore ${ownKeys} in the inventory: '${is}'`
+  // The present paths are the word of these hosts, so no other host may get the command.
+  const on = differ || hosts.length < cluster.nodes.length ? `--on ${hosts.join(',')} ` : ''
   const line = `[ "$(systemctl show -p MainPID ${service.name})" = MainPID=0 ] && ${moves(now, { data, wal }).join(' && ')}`
   return refusalOn(hosts.join(', '), {
     code: 'data-path-changed',
@@ -76,7 +78,7 @@ function elsewhere(
           restore,
           'or move the data while the cluster is stopped, with these commands:',
           '  etcd-deploy stop --allow-downtime',
-          `  etcd-deploy exec --sudo ${differ ? `--on ${hosts.join(',')} ` : ''}-- sh -c '${line}'`,
+          `  etcd-deploy exec --sudo ${on}-- sh -c '${line}'`,
           '  etcd-deploy up',
         ]
       : [restore],

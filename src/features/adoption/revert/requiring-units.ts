@@ -1,5 +1,7 @@
 import { hostOf } from '../../../engine/observe.ts'
 import { DeployError, refusedError } from '../../../base/errors.ts'
+import { plainWord } from '../../../base/plain-word.ts'
+import { unitName } from '../../../etcd/found-member.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import type { NodeName } from '../../../inventory/model.ts'
 import type { Session } from '../../../session/session.ts'
@@ -18,13 +20,15 @@ async function requiringUnitsOn({ cluster, connections, signal }: Session, host:
   if (code !== 0)
     throw new DeployError({ host, message: 'systemd did not answer', tried: options.what, answered: stderr })
   const others = new Set(stdout.replaceAll(/^\w+=/gm, '').match(/\S+/g))
-  return [...others].map((other) =>
-    refusedError({
-      host,
-      message: `${other} depends on ${unit}, which the return stops and deletes`,
-      next: `on ${host}, name the previous unit instead of ${unit} in Requires, Requisite, BindsTo and PartOf: systemctl edit --full ${other}`,
-    }),
-  )
+  return [...others]
+    .map((other) => (unitName.test(other) ? other : plainWord(other)))
+    .map((other) =>
+      refusedError({
+        host,
+        message: `${other} depends on ${unit}, which the return stops and deletes`,
+        next: `on ${host}, name the previous unit instead of ${unit} in Requires, Requisite, BindsTo and PartOf: systemctl edit --full ${other}`,
+      }),
+    )
 }
 
 const listUnits = 'systemctl show "$1" -p RequiredBy -p RequisiteOf -p BoundBy -p ConsistsOf'

@@ -1,5 +1,7 @@
 import type { MemberEntry, MemberList } from '../../../etcd/etcdctl-output.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { plainWord } from '../../../base/plain-word.ts'
+import { isPlainUrl } from '../../../etcd/urls.ts'
 
 /** Without quorum or credentials, no member tells the member list. This one comes from the settings and logs of the running processes. */
 export function presumedMembers(etcds: readonly FoundEtcd[]): MemberList {
@@ -19,7 +21,7 @@ export function presumedMembers(etcds: readonly FoundEtcd[]): MemberList {
 export function initialMembers({ settings }: FoundEtcd): MemberEntry[] {
   const pairs = listIn(settings['initial-cluster']).flatMap((pair) => {
     const [, name, url] = /^([^=]+)=(.+)$/.exec(pair) ?? []
-    return name === undefined || url === undefined ? [] : [{ name, url }]
+    return name === undefined || url === undefined || !isPlainUrl(url) ? [] : [{ name: plainWord(name), url }]
   })
   return [...Map.groupBy(pairs, ({ name }) => name)].map(([name, urls]) => ({
     id: '',
@@ -36,16 +38,16 @@ export function isSameCluster(seed: FoundEtcd, other: FoundEtcd): boolean {
   return (
     seed === other ||
     (seed.settings['initial-cluster-token'] === other.settings['initial-cluster-token'] &&
-      initialMembers(seed).some(({ name }) => name === other.settings['name']))
+      initialMembers(seed).some(({ name }) => name === plainWord(other.settings['name'] ?? '')))
   )
 }
 
 function entryOf({ settings, ids }: FoundEtcd): MemberEntry {
   return {
     id: ids?.memberId ?? '',
-    name: settings['name'] ?? 'default',
-    peerUrls: listIn(settings['initial-advertise-peer-urls'] ?? 'http://localhost:2380'),
-    clientUrls: listIn(settings['advertise-client-urls'] ?? 'http://localhost:2379'),
+    name: plainWord(settings['name'] ?? 'default'),
+    peerUrls: listIn(settings['initial-advertise-peer-urls'] ?? 'http://localhost:2380').filter(isPlainUrl),
+    clientUrls: listIn(settings['advertise-client-urls'] ?? 'http://localhost:2379').filter(isPlainUrl),
     isLearner: false,
   }
 }
