@@ -67,7 +67,7 @@ function isNamed(path: string, files: readonly string[]): boolean {
 }
 
 export function isForEtcd(name: string): boolean {
-  return /^(ETCD_\w*|GOMAXPROCS)$/.test(name)
+  return /^(ETCD_\w{0,200}|GOMAXPROCS)$/.test(name)
 }
 
 /**

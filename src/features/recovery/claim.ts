@@ -43,7 +43,7 @@ function argumentsOf(is: Values, cluster: Cluster) {
     clusterId: is.id.optional(),
     gone: is.list(is.object({ name: is.word, peer: is.place, client: is.place })).default([]),
     survivors: is.list(is.name).default([]),
-    members: is.matching(/^[\w.:/=,[\]-]{0,20000}$/).default(''),
+    members: is.matching(/^(\w[\w.:/=,[\]-]{0,20000})?$/).default(''),
     sha256: is.sha256.optional(),
     from: is.matching(backupName).optional().catch(undefined),
     source: data.optional(),

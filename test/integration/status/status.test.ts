@@ -132,7 +132,7 @@ describe('a cluster', () => {
   })
 
   test('names an unfinished operation and the command that finishes it', async () => {
-    const finish = 'etcd-deploy rotate-certs --continue'
+    const finish = 'etcd-deploy rotate-certs --ca'
     const record = JSON.stringify({
       name: 'rotate-certs --ca',
       finish,
@@ -143,7 +143,7 @@ describe('a cluster', () => {
     const { status } = await ask()
     const shown = await table()
     await hostOutput('node3', 'rm /var/lib/etcd-deploy/etcd/operation.json')
-    expect(status.operation).toMatchObject({ name: 'rotate-certs --ca', finish, seenOn: ['node3'] })
+    expect(status.operation).toMatchObject({ name: 'rotate-certs --ca', finish, seenOn: ['node3'], claimed: true })
     expect(status.exitCode).toBe(4)
     expect(shown).toContain(`finish it: ${finish}`)
   })
