@@ -1,10 +1,11 @@
 import { layoutOf } from '../etcd/layout.ts'
+import { reportedVersion } from '../etcd/releases/reported-version.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { ReachedHost } from './state.ts'
 
 /** The version of the binaries that etcd-deploy has installed on the host. */
 export function pushedVersion(cluster: Cluster, on: ReachedHost): string | undefined {
-  return /^# etcd (\S+)$/m.exec(on.files.get(layoutOf(cluster).binarySums)?.text ?? '')?.[1]
+  return reportedVersion(/^# etcd (\S+)$/m.exec(on.files.get(layoutOf(cluster).binarySums)?.text ?? '')?.[1])
 }
 
 /** The SHA-256 of a binary as it is now. The probe computes it if the recorded one may be outdated. */
