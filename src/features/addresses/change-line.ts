@@ -9,9 +9,9 @@ export function changeBackLine(moves: readonly Move[]): string {
   return 'finish the change first, then restore the previous addresses and ports in the inventory, and run etcd-deploy change-ip'
 }
 
-/** Prefers `--map`, which also names the old addresses. If no arguments can express the moves, the inventory must have them. */
-export function changeWords(moves: readonly Move[]): string {
-  return `change-ip ${mapWords(moves) ?? nodeWords(moves) ?? ''}`.trim()
+/** Prefers `--map`, which also names the old addresses. Returns undefined if no arguments can express the moves. */
+export function changeArguments(moves: readonly Move[]): string | undefined {
+  return mapWords(moves) ?? nodeWords(moves)
 }
 
 export function turnedRound({ node, from, to }: Move): Move {
@@ -28,7 +28,7 @@ function nodeWords([move, ...more]: readonly Move[]): string | undefined {
     ...(from[kind].address === to[kind].address ? [] : [`--${kind} ${to[kind].address}`]),
     ...(from[kind].port === to[kind].port ? [] : [`--${kind}-port ${to[kind].port}`]),
   ])
-  return `${node} ${flags.join(' ')}`
+  return flags.length === 0 ? undefined : `${node} ${flags.join(' ')}`
 }
 
 /** `--map` replaces addresses everywhere, so it can neither change ports nor give one address two new ones. */

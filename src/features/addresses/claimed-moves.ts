@@ -2,6 +2,7 @@ import { isLoopback, isWildcard } from '../../etcd/urls.ts'
 import { addressesOf, endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
 import type { Unconfirmed } from '../../session/operation/claims.ts'
 import type { Session } from '../../session/session.ts'
+import { changeArguments } from './change-line.ts'
 
 /**
  * The addresses of a move get into certificates and the inventory, so none may come from a host alone. The target must be in the inventory
@@ -13,10 +14,13 @@ export async function unconfirmedMoves(
   { wishes, cancels }: { wishes: readonly Wish[]; cancels: boolean },
 ): Promise<Unconfirmed | undefined> {
   const members = (await state.openPki())?.formed?.members ?? []
+  // If no arguments can express the moves, the edited inventory takes their place.
+  const needsWords = !cancels && changeArguments(moves) !== undefined
   const isConfirmed = ({ node, from, to }: Move): boolean => {
     const listed = cluster.nodes.find(({ name }) => name === node)
     if (listed === undefined) return false
     const typed = wishes.filter((wish) => wish.node === node).flatMap((wish) => [wish, reversed(wish)])
+    if (needsWords && typed.length === 0) return false
     const places = [listed, ...typed.map((wish) => wished(endpoints(listed), wish))]
     const known = [...places, ...members.filter(({ name }) => name === node)].flatMap(addressesOf)
     const isKnown = (address: string): boolean => known.includes(address) || isWildcard(address) || isLoopback(address)

@@ -2,7 +2,7 @@ import type { Feature } from '../../session/feature.ts'
 import { addChangeIp } from './cli.ts'
 import { operationName } from './operation-name.ts'
 import { claimRules } from '../../observe/claim-rules.ts'
-import { changeWords } from './change-line.ts'
+import { changeArguments } from './change-line.ts'
 
 export const addresses: Feature = {
   commands: [addChangeIp],
@@ -11,7 +11,7 @@ export const addresses: Feature = {
       movesHosts: true,
       claim: claimRules(
         (is) => is.object({ moves: is.moves, copy: is.matching(/^member\.before-change-ip-\d{8}T\d{6}Z$/).optional() }),
-        ({ moves }) => changeWords(moves),
+        ({ moves }) => `${operationName} ${changeArguments(moves) ?? ''}`.trim(),
       ),
       load: async () => (await import('./recorded.ts')).recordedAddressChange,
     },

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
-import { keysOn, long, loseHosts, lost, put, recover, statusOf, three } from '../recovery/lost-quorum.ts'
+import { keysOn, long, loseHosts, lost, recover, statusOf, three } from '../recovery/lost-quorum.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -17,7 +17,7 @@ let site: Site
 
 beforeAll(async () => {
   site = await newCluster(three)
-  await put('node1', 'kept')
+  await hostOutput('node1', 'etcdctl put kept yes')
 })
 afterAll(() => site.remove())
 

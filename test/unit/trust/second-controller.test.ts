@@ -170,6 +170,12 @@ test.each([
 
 test.each<[string, string, () => object, () => Promise<number>]>([
   ['upgrade', 'no version', () => ({ from: '3.6.17', to: '3.6.1' }), () => upgrade(undefined, yes())],
+  [
+    'change-ip',
+    'no address, although the inventory has it',
+    () => ({ moves: moveTo('10.0.0.3'), copy: 'member.before-change-ip-20261121T120000Z' }),
+    () => changeIp(yes()),
+  ],
   ['change-ip', 'no address', () => ({ moves: moveTo('10.0.0.9') }), () => changeIp(yes())],
   [
     'change-ip',
