@@ -83,7 +83,7 @@ test('finishes a restore with its own copy of the snapshot', long, async () => {
 test('finishes a recovery, and writes no file that a host names', long, async () => {
   // Only a large database stays on its host, and is copied to the controller in the end.
   const fill = 'for n in $(seq 36); do head -c 750000 /dev/urandom | base64 -w 0 | etcdctl put large; done'
-  if (!process.env['SMALL']) await hostOutput('node1', fill)
+  await hostOutput('node1', fill)
   await loseHosts(lost)
   await untilLeaderless('node1')
   const own = join(site.folder, 'own-file')
