@@ -4,7 +4,7 @@
 . ../../journal/job/segments.sh
 remove() { remove_following "$1"; rm -f -- "$1.db" "$1.info"; echo "removed ${1##*/}.db${2:-}"; }
 
-# Keeps the last ones, and the newest of each day and week. Suspect backups and those with a future date take the place of no other.
+# Keeps the last ones, and the newest of each day and week. Suspect and interim backups and those with a future date take the place of no other.
 remove_old() { # directory of one cluster
   mark_drop "$1"
   newest=$(newest_good "$1") tested=$(last_tested "$1") era='' settled=0
@@ -13,12 +13,14 @@ remove_old() { # directory of one cluster
     [ "$this_era" = "$era" ] || era=$this_era place=0 count=0 days=0 weeks=0 day='' week=''
     read_info "$1/$each"
     place=$((place + 1)) keep=''
-    if is_good; then count_good; elif [ "$place" -le "$keep_last" ]; then keep=yes; fi
+    if is_good && ! is_interim; then count_good; elif [ "$place" -le "$keep_last" ]; then keep=yes; fi
     # The last tested one is known to work, and only its description records the test.
     case $each in "$newest" | "$tested") keep=yes ;; esac
     [ "$keep" ] || remove "$1/$each"
   done
 }
+# The journal marks a backup for a gap if it needs the next one within the same interval.
+is_interim() { [ "$i_interim" ] && [ -z "$i_kept" ]; }
 count_good() {
   count=$((count + 1))
   [ "$count" -gt "$keep_last" ] || keep=yes
@@ -53,7 +55,7 @@ mark_drop() { # directory of one cluster
   done
 }
 
-# Lists the backups that may be given up for space: suspect ones, then the oldest, then those that are tested or held. Of each cluster ID, the
+# Lists the backups that may be given up for space: suspect and interim ones, then the oldest, then those that are tested or held. Of each cluster ID, the
 # newest good one and the newest one before a drop of keys always stay.
 expendable() {
   for of_cluster in "$directory"/*; do
@@ -65,7 +67,7 @@ expendable() {
     for each in $(by_date "$of_cluster"); do
       read_info "$of_cluster/$each"
       rank=1
-      if ! is_good; then rank=0
+      if ! is_good || is_interim; then rank=0
       elif [ "$i_kept" ] && is_future "$i_kept"; then rank=2; [ "$held" ] || { held=yes; continue; }
       elif [ "$each" = "$tested" ]; then rank=2; fi
       if [ "$each" != "${newest:=$each}" ] && [ "${i_cluster:-$owner}" = "$cluster" ]; then echo "$rank $each $of_cluster/$each"; fi

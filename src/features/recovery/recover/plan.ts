@@ -120,7 +120,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
       warnOfReplaced(session, record)
       warnOfV2Keys(session, observed)
       await confirmGone(now, named, finish)
-      if (earlier === undefined) await confirmRecovery(now, from)
+      if (earlier === undefined || found.wasClaimed === true) await confirmRecovery(now, from)
       await updateOlderPki(now)
       const taken = await takeNewest(session, sources, search, expected)
       return { ...taken, raise: await raiseFor(now, taken.source.revision) }

@@ -39,6 +39,7 @@ test.each<[string, Saved[], number[]]>([
   ['as many beside a future date', [[-30, 1], [1, 4], [2, 3], [3, 2]], [-30, 1, 2]],
   ['the newest data with a date in the past', [[1, 3], [2, 2], [900, 4]], [1, 2, 900]],
   ['as many beside suspect ones', [[1, 5, 'suspect=x'], [2, 4, 'failed=x'], [3, 3], [4, 2], [5, 1]], [1, 2, 3, 4]],
+  ['as many beside those for frequent gaps', [[1, 5], [2, 4, 'interim=yes'], [3, 3, 'interim=yes'], [4, 2], [5, 1]], [1, 2, 4]],
   ['no suspect one for its test', [[1, 3], [2, 2], [3, 1, 'suspect=x', `tested=${timeAt(0)}`]], [1, 2]],
   ['the last one before a drop', [[1, 4], [2, 3], [3, 2, 'keys=120'], [4, 1, 'keys=120']], [1, 2, 3]],
   ['the last one before a slow drop', [[1, 3, 'keys=85'], [2, 2, 'keys=100'], [3, 1, 'keys=120']], [1, 2, 3]],
