@@ -51,7 +51,8 @@ const withBlackouts = [
   'upgrade: the next series',
   'snapshot restore',
   'snapshot restore: over a running cluster',
-  'recover',
+  // In the other variant, a boot would bring the lost members back.
+  'recover: a large database',
 ]
 
 /** The trials of `npm run test:faults` for these operations. The long ones are first, and those that need loop devices last. */
