@@ -36,7 +36,7 @@ export function extension(oid: string, value: Uint8Array, critical = ''): Uint8A
   return algorithm(oid, hex(critical && `0101${critical}`), encode(0x04, value))
 }
 
-export const isCa = extension('2.5.29.19', hex('3003 0101ff'), 'ff')
+const isCa = extension('2.5.29.19', hex('3003 0101ff'), 'ff')
 
 export function craftCa(parts: Parts = {}, issuer?: Crafted): Crafted {
   const name = nameOf(text(0x0c, issuer === undefined ? 'Root' : 'Issuing'))
