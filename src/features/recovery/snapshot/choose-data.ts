@@ -26,20 +26,19 @@ export interface DataChoice extends PointChoice {
 /** Chooses among the clusters that have backups on the hosts or in a directory, and then the data of that cluster. */
 export async function chooseData(session: Session, choice: DataChoice): Promise<Point> {
   const archive = await open(session, choice)
-  if (choice.name !== undefined || choice.clusterId !== undefined) return choosePoint(session, archive, choice)
+  if (choice.name !== undefined) return choosePoint(session, archive, choice)
   const { backups } = archive
-  const { presentId, copies } = choice
-  const clusterId = await clusterOfRerun(session, archive, choice)
-  if (clusterId !== undefined) return choosePoint(session, archive, { ...choice, clusterId })
+  const clusterId = choice.clusterId?.toLowerCase() ?? (await clusterOfRerun(session, archive, choice))
+  const wantedId = clusterId ?? choice.presentId
   const clusterIds = new Set(backups.map((backup) => backup.clusterId))
-  await warnOfLoneJournals(session, archive, presentId, copies)
-  if (clusterIds.size > 1 && !clusterIds.has(presentId ?? '')) {
+  await warnOfLoneJournals(session, archive, wantedId, choice.copies)
+  if ((clusterIds.size > 1 || clusterId !== undefined) && !clusterIds.has(wantedId ?? '')) {
     const journals = new Map<string, string>()
     for (const id of clusterIds) journals.set(id, await reachText(archive, newestGood(backups, id)))
     // This throws the error that lists the clusters.
-    newestOf(backups, undefined, journals)
+    newestOf(backups, clusterId, journals)
   }
-  return choosePoint(session, archive, choice)
+  return choosePoint(session, archive, { ...choice, clusterId })
 }
 
 export function requestOf({
@@ -96,16 +95,16 @@ async function clusterOfRerun(session: Session, archive: Archive, choice: DataCh
   return source.clusterId
 }
 
-/** Warns about the journal of the present or a later cluster that has no backup: no restore can bring back its writes. */
+/** Warns about the journal of the wanted or a later cluster that has no backup: no restore can bring back its writes. */
 export async function warnOfLoneJournals(
   session: Session,
   archive: Archive,
-  presentId: string | undefined,
+  wantedId: string | undefined,
   copies?: Copies,
 ): Promise<void> {
   const { backups } = archive
   // Copies without a description may be of any cluster.
-  if (backups[0]?.clusterId === '0' || backups.some(({ clusterId }) => clusterId === presentId)) return
+  if (backups[0]?.clusterId === '0' || backups.some(({ clusterId }) => clusterId === wantedId)) return
   const clusterIds =
     copies?.files.flatMap((file) => segmentName.exec(basename(file))?.[1] ?? []) ??
     (await readSegments(session)).map(({ clusterId }) => clusterId)
@@ -113,7 +112,7 @@ export async function warnOfLoneJournals(
   for (const id of new Set(clusterIds)) {
     if (backups.some(({ clusterId }) => clusterId === id)) continue
     const end = (await archive.journal(id)).segments.toSorted((a, b) => a.last - b.last || a.toMs - b.toMs).at(-1)
-    if (end === undefined || (id !== presentId && end.toMs < newestMs)) continue
+    if (end === undefined || (id !== wantedId && end.toMs < newestMs)) continue
     session.emit({
       type: 'warning',
       code: 'journal-without-backup',

@@ -58,6 +58,7 @@ test.each<[string, Record<string, string>, Partial<DataChoice>, RegExp]>([
   ['the choice shows how far each journal reaches', written, ended, /id bb .*reaches revision 1005 \(2026-01-01 03:30:00 UTC\)\n.*id aa .*no journal/],
   ['the journal of the present cluster is named without a backup', { ...earlier, ...journal('bb', 3, 1000, 1005) }, lost, /^aa 10\nthe journal of the cluster bb reaches revision 1005/],
   ['the journal of a later cluster is named without a backup', { ...earlier, ...journal('bb', 3, 1000, 1005) }, ended, /^aa 10\nthe journal of the cluster bb/],
+  ['the journal of the cluster in --cluster-id is named without a backup', { ...earlier, ...journal('99', 0, 1, 5) }, { clusterId: '99' }, /id aa .*no journal.*\nthe journal of the cluster 99/],
   ['an old journal whose backups have expired is not named', { ...earlier, ...journal('99', 0, 1, 5) }, ended, /^aa 10$/],
 ])('%s', async (_, files, choice, expected) => {
   expect(await chosen(files, choice)).toMatch(expected)
