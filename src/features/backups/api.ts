@@ -7,13 +7,5 @@ export type { BackupsStatus } from './status/ages.ts'
 export { backupRemarks, markOfBackup, newestGood } from './stored/choose-backup.ts'
 export { copiedBackups, copiesIn, type Copies } from './stored/copies.ts'
 export { fetchBackup, fetchTested } from './stored/fetch-backup.ts'
-export {
-  findBackup,
-  pathOf,
-  readBackups,
-  readListing,
-  refuseUnknown,
-  type BackupJson,
-  type Listing,
-} from './stored/read-backups.ts'
+export { findBackup, pathOf, readBackups, readListing, refuseUnknown, type BackupJson } from './stored/read-backups.ts'
 export { hashDatabase, testBeforeRestore, testRestore, type Tested } from './stored/test-restore.ts'
