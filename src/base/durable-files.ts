@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import {
+  appendFileSync,
   closeSync,
   existsSync,
   fsyncSync,
@@ -32,7 +33,7 @@ export function writeFiles(files: readonly FileToWrite[]): void {
   const folders = new Set(files.map(({ path }) => dirname(path)))
   try {
     for (const folder of folders) makeDirectory(folder, 0o700)
-    for (const file of files) writeSynced(temporary(file), 'wx', file)
+    for (const file of files) writeNew(temporary(file), file)
     for (const file of files) renameSync(temporary(file), file.path)
     for (const folder of folders) syncPath(folder)
   } catch (cause) {
@@ -47,7 +48,7 @@ export function writeFiles(files: readonly FileToWrite[]): void {
 
 /** Throws if the file exists. */
 export function createFile(file: FileToWrite): void {
-  writeSynced(file.path, 'wx', file)
+  writeNew(file.path, file)
   syncPath(dirname(file.path))
 }
 
@@ -57,9 +58,10 @@ export function hideFromGit(folder: string): void {
   if (!statSync(path, { throwIfNoEntry: false })?.size) writeFiles([{ path, content: '*\n', mode: 0o600 }])
 }
 
-export function appendToFile(file: FileToWrite): void {
-  writeSynced(file.path, 'a', file)
-  syncPath(dirname(file.path))
+/** The path may be /dev/null, which cannot be synced. */
+export function appendToFile(path: string, bytes: Uint8Array, mode: number): void {
+  appendFileSync(path, bytes, { mode })
+  for (const each of [path, dirname(path)]) syncPath(each)
 }
 
 /** Syncs the content first, so that the new name never belongs to an incomplete file. */
@@ -107,6 +109,6 @@ export function syncPath(path: string): void {
   }
 }
 
-function writeSynced(path: string, flag: string, { content, mode }: FileToWrite): void {
-  writeFileSync(path, content instanceof Secret ? content.reveal() : content, { flag, mode, flush: true })
+function writeNew(path: string, { content, mode }: FileToWrite): void {
+  writeFileSync(path, content instanceof Secret ? content.reveal() : content, { flag: 'wx', mode, flush: true })
 }

@@ -1,9 +1,9 @@
+import { clusterTokenOn } from '../observe/cluster-token.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'
 import { pathKey } from '../inventory/paths/path-key.ts'
-import { envValues } from '../etcd/settings/env-file.ts'
 import { checkDataPaths } from './data/elsewhere.ts'
 import { checkDeletedData, runsOnDeletedData } from './data/deleted.ts'
 import { checkForeignData } from './data/other-cluster.ts'
@@ -171,7 +171,7 @@ function bootstrapOrResume(
 /** The token that an interrupted bootstrap of this cluster has written to the host. */
 function tokenOn(cluster: Cluster, host: ReachedHost): string | undefined {
   if (ownershipOf(cluster, host, 'settings').kind !== 'ours') return undefined
-  return envValues(host.files.get(layoutOf(cluster).env)?.text ?? '')['ETCD_INITIAL_CLUSTER_TOKEN']
+  return clusterTokenOn(cluster, host)
 }
 
 function otherCluster(host: NodeName, found: string, expected: string): Problem[] {

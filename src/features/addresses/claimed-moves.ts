@@ -13,6 +13,8 @@ export async function unconfirmedMoves(
   moves: readonly Move[],
   { wishes, cancels }: { wishes: readonly Wish[]; cancels: boolean },
 ): Promise<Unconfirmed | undefined> {
+  // Such a claim would have no argument that the user could repeat.
+  if (!cancels && moves.every(({ from, to }) => sameEndpoints(from, to))) return { lacks: ['no member moves'] }
   const members = (await state.openPki())?.formed?.members ?? []
   // If no arguments can express the moves, the edited inventory takes their place.
   const needsWords = !cancels && changeArguments(moves) !== undefined

@@ -56,7 +56,7 @@ export async function saveOn(
       restore,
       jobLayoutOf(cluster).cache,
     ]
-    const { code, stdout } = await runScript(hostOf(connections, name), { text: start, args, changes: true }, options)
+    const { code, stdout } = await runScript(hostOf(connections, name), { text: start, args }, options)
     const lines = stdout.trim()
     if (code === 0) {
       emit({

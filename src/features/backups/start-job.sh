@@ -3,14 +3,17 @@
 . ../../observe/report-readers.sh
 
 [ -e "/etc/systemd/system/$1" ] || exit 5
+size=$(stat -c %s -- "$3" 2>/dev/null || echo 0) limit=0 waited=0
+# A job or a copy that hangs must not hold up the end of a restore.
+[ -z "$4" ] || limit=$((120 + size / 1000000))
 # `systemctl start` would only join a run that has begun, whose snapshot may lack the latest writes.
-while [ "$(systemctl show "$1" -p ActiveState)" = ActiveState=activating ]; do sleep 1; done
-size=$(stat -c %s -- "$3" 2>/dev/null || echo 0) limit=0
-if [ "$4" ]; then
-  # A unit takes no arguments, so the job reads and removes this file. A copy that hangs must not hold up the end of a restore.
-  (umask 077; mkdir -p -- "$5"; echo "$4" >"$5/restore")
-  limit=$((120 + size / 1000000))
-fi
+while [ "$(systemctl show "$1" -p ActiveState)" = ActiveState=activating ]; do
+  waited=$((waited + 1))
+  [ "$waited" -ne "$limit" ] || exit 124
+  sleep 1
+done
+# A unit takes no arguments, so the job reads and removes this file.
+[ -z "$4" ] || { mkdir -p -- "$5"; echo "$4" >"$5/restore"; }
 report_readers "$size" "$2"
 began=$(date +%s.%6N) code=0
 refusal=$(timeout "$limit" systemctl start "$1" 2>&1) || code=$?

@@ -65,6 +65,8 @@ export interface PlanJson {
   pki: readonly string[]
   /** Applied one after the other. The changes of one wave are applied at the same time. */
   waves: readonly PlannedWave[]
+  /** What could not be compared, so that `up` may change more. */
+  notChecked?: readonly string[]
 }
 
 export function planJson(cluster: string, inPki: readonly string[], waves: readonly PlannedWave[]): PlanJson {

@@ -3,7 +3,7 @@ import { allWaves, narrow, type Wave } from '../../engine/plan.ts'
 import type { Stage, Provider } from '../../engine/playbook.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { colorsOf } from '../../ui/colors.ts'
-import { planJson, planText } from './plan-text.ts'
+import { planJson, planText, type PlanJson } from './plan-text.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { contextOf, type Session } from '../../session/session.ts'
 
@@ -28,9 +28,11 @@ export async function planWaves<W, S, T>(
 export async function answerPlan<S>(
   { cluster, answer }: Session,
   options: CommonOptions,
-  { inPki, waves }: { inPki: readonly string[]; waves: readonly Wave<S>[] },
+  { inPki, waves, notChecked = [] }: { inPki: readonly string[]; waves: readonly Wave<S>[]; notChecked?: string[] },
   textOf = planText,
 ): Promise<void> {
-  if (options.json === true) return answer(`${JSON.stringify(planJson(cluster.name, inPki, waves))}\n`)
+  const json: PlanJson = { ...planJson(cluster.name, inPki, waves), ...(notChecked.length > 0 && { notChecked }) }
+  if (options.json === true) return answer(`${JSON.stringify(json)}\n`)
   answer(`${textOf(inPki, waves, await colorsOf('stdout'))}\n`)
+  for (const what of notChecked) answer(`Not checked: ${what}.\n`)
 }

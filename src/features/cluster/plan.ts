@@ -20,16 +20,22 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     const after = waves.flat().reduce((state, change) => change.predict(state), observed)
     refuse(session, memberRemarks(session.cluster, observed, after))
     refuse(session, await adviceOfFeatures(session))
-    if (!provider.hasBinaries() && reachedHosts(observed).some(([, on]) => on.process !== undefined))
-      session.emit({
-        type: 'note',
-        message: `etcd ${session.cluster.version} is not in the cache of this controller, so the binaries were not compared with their source; if they differ, up replaces them and restarts the members`,
-      })
+    const isUnsure = !provider.hasBinaries() && reachedHosts(observed).some(([, on]) => on.process !== undefined)
+    const notChecked = isUnsure
+      ? [
+          `the binaries, as etcd ${session.cluster.version} is not in the cache of this controller; if they differ from their source, up replaces them and restarts the members`,
+        ]
+      : []
     const inPki = await provider.toBeMade(observed)
     const all: Wave<unknown>[] = [...waves]
     for (const part of await insideEtcd(session)) all.push(...(await part.plan(session, options, observed)))
     all.push(...(await planAfterRun(session, options, provider.dueClients(observed))))
-    await answerPlan(session, options, { inPki, waves: all }, options.verbose === true ? planText : briefPlanText)
+    await answerPlan(
+      session,
+      options,
+      { inPki, waves: all, notChecked },
+      options.verbose === true ? planText : briefPlanText,
+    )
     return all.length + inPki.length > 0 && options.detailedExitcode === true ? exitCode.differs : exitCode.done
   })
 }

@@ -129,7 +129,7 @@ async function planOf(
   return {
     record,
     check: async () => {
-      if (own === undefined)
+      if (own === undefined || (wasClaimed === true && !isRemoved(target.id, observed)))
         await refuseEarly(session, observed, { ...running, operation: operationName, recorded: record })
       return []
     },

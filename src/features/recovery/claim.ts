@@ -61,5 +61,6 @@ function isOwnData(cluster: Cluster, { host, path }: { host: string; path: strin
   // The directories of a host that has left the inventory are unknown, and no command reads its file.
   if (data !== undefined) return !isListed || data === clusterOn(cluster, host).paths.data
   const backups = cluster.backup?.directory ?? `/var/backups/${cluster.service.name}`
-  return path.startsWith(`${backups}/`) && backupName.test(path.slice(backups.length + 1))
+  const [, directory, name = ''] = /^(.*)\/[\da-f]{1,16}\/([^/]+)\.db$/.exec(path) ?? []
+  return directory === backups && backupName.test(name)
 }

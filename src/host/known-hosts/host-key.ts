@@ -91,5 +91,5 @@ export async function remember(file: string, line: string): Promise<void> {
   const before = await readFile(file).catch(() => Buffer.alloc(0))
   const text = withoutUtf16(before).toString()
   const added = `${text === '' || text.endsWith('\n') ? '' : '\n'}${line}\n`
-  appendToFile({ path: file, content: encodeLike(before, added, 'appended'), mode: 0o600 })
+  appendToFile(file, encodeLike(before, added, 'appended'), 0o600)
 }

@@ -23,8 +23,6 @@ ed_end_scripts() { # folder
   done
   # shellcheck disable=SC2086 # One process a word
   ed_resume $ed_parents
-  # The next run takes for done what an ended script has left, so that must be on the disks.
-  [ -z "$ed_parents" ] || save_changes || :
 }
 
 # sudo stops itself if its child is stopped. Without SIGCONT it would never continue, and the killed child would remain as a zombie.
@@ -80,8 +78,8 @@ ed_log() { # log
   [ -d "${1%/*}" ] || mkdir -p -- "${1%/*}"
   printf '%s\n' "$ed_line" >>"$1"
   [ -z "$(sed -n 2000p "$1")" ] || { tail -n 1000 "$1" >"$1.new" && move_file "$1.new" "$1"; } || rm -f "$1.new"
-  # shellcheck disable=SC2154 # prelude.sh sets it
-  ed_sync "$1$ed_nl"
+  # A sync of the whole file system could keep the lock for seconds.
+  sync -- "$1" "${1%/*}"
 }
 
 ed_hold() { # log
@@ -99,4 +97,7 @@ ed_hold() { # log
 ed_free() {
   rm -f -- "$ed_folder/holder"
   ed_end_scripts "$ed_folder" && ed_clear "$ed_folder"
+  # The next run takes for done what an ended script has left, so that must reach the disks. The lock need not wait for it.
+  exec 8<&- 9<&-
+  [ -z "$ed_parents" ] || save_changes
 }

@@ -63,13 +63,17 @@ export async function returnToInventory(
     ({ name, peer }) => !nodes.some((each) => each.name === name || each.peer.address === peer.address),
   )
   if (absent.length === 0) return
+  const names = absent.map(({ name }) => name).join(', ')
   await changeInventoryFile(session, {
     edit: (source) => {
       const text = edit && withoutEdit(source, edit)
       return text === undefined
         ? {
             kind: 'computed',
-            why: `the lines around the entry of ${absent.map(({ name }) => name).join(', ')} have changed since it was deleted`,
+            why:
+              edit === undefined
+                ? `this controller has no record of the entry of ${names}, so check its address`
+                : `the lines around the entry of ${names} have changed since it was deleted`,
           }
         : { kind: 'edited', text }
     },

@@ -111,11 +111,15 @@ export async function runOperation(
   await checkController(session, plan.record, observed, plan.needs)
   const answers = await plan.ask?.()
 
+  // The controller that has begun the operation has saved the snapshot. A host must not be able to suppress it with a claim.
+  const { own, wasClaimed } = found
+  const isNew =
+    own === undefined || (wasClaimed && (await progressOf(session.cluster, own, observed)).kind === 'nothing')
   let record = { ...plan.record, args: { ...plan.record.args, ...answers } }
   let kept: Promise<void> | undefined
   const keep = (more?: OperationRecord['args']): Promise<void> => {
     record = { ...record, args: { ...record.args, ...more } }
-    return (kept ??= keepFirst(session, plan, record, found.own === undefined ? options : { snapshot: false }))
+    return (kept ??= keepFirst(session, plan, record, isNew ? options : { snapshot: false }))
   }
   const edited = await plan.editInventory?.(keep)
   await keep()

@@ -43,7 +43,7 @@ test(
 
     const restored = await run('snapshot restore', '--replace', copies, '--at', at, '--yes')
     expect(warningsOf(restored)).toContain('the journal has no users, roles and passwords')
-    expect(restored.stdout).not.toContain('has no TTL')
+    expect(restored.stdout).not.toContain('ttl-guessed')
     expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
 
     site.edit({ backup })

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { makeDirectory } from '../../../src/base/durable-files.ts'
+import { appendToFile, makeDirectory } from '../../../src/base/durable-files.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'make-directory-'))
 
@@ -21,4 +21,8 @@ it('fails if a file is in the way', () => {
   writeFileSync(join(folder, 'file'), '')
   expect(() => makeDirectory(join(folder, 'file'), 0o700)).toThrow('EEXIST')
   expect(() => makeDirectory(join(folder, 'file/below'), 0o700)).toThrow('ENOTDIR')
+})
+
+it('appends to /dev/null, which is a usual place for host keys', () => {
+  expect(() => appendToFile('/dev/null', Buffer.from('line\n'), 0o600)).not.toThrow()
 })

@@ -19,7 +19,7 @@ const members = 'node1=https://10.0.0.1:2380,node2=https://[fd00::2]:2380'
 const edit = { before: [], was: [`${marker}\n`], is: [], after: [] }
 const backup = '2026-11-21T120000Z-node1'
 const database = { host: 'node1', path: '/var/lib/etcd/member/snap/db', sizeBytes: 9, inode: '7' }
-const saved = { host: 'node1', path: `/var/backups/etcd/${backup}.db`, sizeBytes: 9 }
+const saved = { host: 'node1', path: `/var/backups/etcd/cc/${backup}.db`, sizeBytes: 9 }
 const file = `/${marker}.db`
 const gone = [{ ...node, ssh: { ...node.ssh, proxyCommand: marker }, gone: true }]
 const restore = { clusterId: 'cc', gone, survivors: ['node1', 'node2'], members, raise: 1e9, edit }

@@ -19,7 +19,7 @@ read_info() { # backup without its ending
 is_good() { [ -z "$i_suspect$i_failed" ]; }
 record() { # backup without its ending, lines
   described=$1.info; shift
-  [ ! -e "$described" ] || printf '%s\n' "$@" >>"$described"
+  [ ! -e "$described" ] || { printf '%s\n' "$@" >>"$described" && sync -- "$described"; }
 }
 
 # Sets `stamp` to the digits of a time, or of the time at the start of a name.

@@ -43,7 +43,7 @@ copy_and_sync() {
   copy_with || return 1
   for target in $copy_paths; do
     until [ -d "$target/" ]; do target=${target%/*}; done
-    [ ! -w "$target/" ] || sync -f -- "$target/" 2>/dev/null || sync
+    [ ! -w "$target/" ] || sync_disk "$target/" || return 1
   done
 }
 

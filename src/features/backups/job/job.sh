@@ -72,6 +72,7 @@ save() {
   sync "$folder"
   echo "saved $folder/$new.db: revision $revision, ${keys:-unknown} keys, $size bytes, from ${from#*=}$verdict${v2:+; $v2_remark}"
   remove_old "$folder"
+  sync "$folder"
   protect_member "$kib"
 }
 

@@ -84,7 +84,7 @@ give_up_until() { # KiB that must be free
     remove "$each" ': the disk is too small for all backups'
     lacking=$((lacking + $(journal_kib "${each%/*}")))
   done
-  sync -f "$directory" 2>/dev/null || sync
+  sync_disk "$directory" || :
 }
 protect_member() { # size of the database in KiB
   if shares_disk "$directory"; then give_up_until "$(reserve_in "$directory" "$1")"; fi

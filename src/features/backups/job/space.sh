@@ -16,3 +16,5 @@ shares_disk() { # directory
 reserve_in() { # directory, size of the database
   if shares_disk "$1"; then echo $((2 * $2 + 131072 + ($2 > 262144 ? $2 / 2 : 131072))); else echo 65536; fi
 }
+# Fails if the disk does. coreutils before 8.24 can only sync all file systems.
+sync_disk() { case $(sync --help 2>&1) in *--file-system*) sync -f -- "$1" ;; *) sync ;; esac; }

@@ -55,7 +55,7 @@ export function compareDeliveries(
         commandSum(delivery.reloadWith),
         delivery.reloadWith[0] ?? '',
       ]
-      plan.unrecorded.push({ delivery, script: { text: recordCommand, args } })
+      plan.unrecorded.push({ delivery, script: { text: recordCommand, args, changes: true } })
     }
   }
   return plan

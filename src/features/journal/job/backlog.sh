@@ -9,8 +9,9 @@ set -eu
 . ../../backups/job/members.sh
 . ./segments.sh
 
-# Only the timer of the journal repeats a failed run, because each attempt loads a member.
-systemctl is-active --quiet "$2.timer" && ! systemctl is-failed --quiet "$2.service" || exit 0
+systemctl is-active --quiet "$2.timer" || exit 0
+# Each attempt loads a member, so a run that has failed is repeated only in the first ten seconds of a half minute.
+! systemctl is-failed --quiet "$2.service" || [ $(($(date +%s) % 30)) -lt 10 ] || exit 0
 newest=$(segments "$(present_folder)" | tail -n 1)
 [ "$newest" ] || exit 0
 read_name "$newest"

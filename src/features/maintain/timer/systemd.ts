@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 
+import { syncPath } from '../../../base/durable-files.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { ownUser } from '../../../base/own-user.ts'
 import { runProgram } from './programs.ts'
@@ -49,10 +50,15 @@ export async function obstacleOf({ scope }: Units, { mayChange }: { mayChange: b
   const linger = `sudo loginctl enable-linger ${username}`
   if ((await runProgram(['systemctl', ...scope, 'show-environment'])).code !== 0)
     return `the systemd of ${username} does not answer (for a timer: ${linger}, and log in as this user)`
-  if (!mayChange || existsSync(`/var/lib/systemd/linger/${username}`)) return undefined
-  if ((await runProgram(['loginctl', '--no-ask-password', 'enable-linger'])).code === 0) return undefined
+  if (!mayChange || existsSync(join(lingering, username))) return undefined
+  if ((await runProgram(['loginctl', '--no-ask-password', 'enable-linger'])).code === 0) {
+    for (const folder of [lingering, dirname(lingering)]) syncPath(folder)
+    return undefined
+  }
   return `the timers of ${username} would stop at the logout (for a timer: ${linger}, then the same command)`
 }
+
+const lingering = '/var/lib/systemd/linger'
 
 export async function systemctl({ scope }: Units, ...args: string[]): Promise<void> {
   const words = ['systemctl', ...scope, ...args]

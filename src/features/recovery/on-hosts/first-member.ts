@@ -1,11 +1,10 @@
 import { existsSync } from 'node:fs'
 
+import { clusterTokenOn } from '../../../observe/cluster-token.ts'
 import { refusedError, type DeployError } from '../../../base/errors.ts'
 import type { DesiredSnapshot, EtcdStep } from '../../../desired/state.ts'
 import { writeRecord } from '../../../engine/intent.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
 import { idsOfNewCluster } from '../../../etcd/member-ids.ts'
-import { envValues } from '../../../etcd/settings/env-file.ts'
 import { clientUrls, peerUrl } from '../../../etcd/urls.ts'
 import { reached } from '../../../observe/state.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
@@ -33,8 +32,7 @@ export async function restoreFirst(forming: Forming): Promise<void> {
   ]
   const restores = desiredSnapshot({ ...source, path }, recorded)
   const observed = await runAmong(forming, [source.host], stages, { may: 'form', restores })
-  const settings = envValues(reached(observed, source.host)?.files.get(layoutOf(cluster).env)?.text ?? '')
-  const token = settings['ETCD_INITIAL_CLUSTER_TOKEN'] ?? ''
+  const token = clusterTokenOn(cluster, reached(observed, source.host)) ?? ''
   const first = among(forming, [source.host]).cluster.nodes
   const urls = first.map((node) => peerUrl(cluster, node))
   const store = await session.state.openPki()

@@ -41,6 +41,8 @@ export async function confirmRestoration(
   if (!gone.every(({ name }) => typed.gone.includes(name))) return { lacks: [] }
   const reading = { observed, own: { ...claim, args }, suspended: undefined, asked: [] }
   if (situationOf(session, reading, store, undefined).settled === undefined) return { args }
+  const lacks = contradictions(cluster, store, args, observed)
+  if (lacks.length > 0) return { lacks }
 
   const { source, rescued, clusterId = '' } = args
   const settled = {
@@ -77,11 +79,33 @@ function ownMember({ nodes }: Cluster, store: PkiStore | undefined, claimed: Rec
 }
 
 /** If a majority still serves as the old cluster, nothing is final, whatever one host claims. Returns those hosts. */
-function stillServing({ nodes }: Cluster, { clusterId }: Restoration, observed: ObservedState): string[] | undefined {
+function stillServing(
+  { nodes }: Cluster,
+  { clusterId }: Pick<Restoration, 'clusterId'>,
+  observed: ObservedState,
+): string[] | undefined {
   const names = reachedHosts(observed).flatMap(([name, on]) =>
     isHealthy(on) && clusterId !== undefined && on.etcd?.clusterId === clusterId ? [name] : [],
   )
   return names.length >= quorumOf(nodes.length) ? names : undefined
+}
+
+/** A final claim skips the checks that protect a healthy cluster. So it must fit the cluster of `pki/`, if that one serves. */
+function contradictions(
+  cluster: Cluster,
+  store: PkiStore | undefined,
+  { clusterId, gone }: Restoration,
+  observed: ObservedState,
+): string[] {
+  if (store?.formed === undefined) return []
+  const serving = stillServing(cluster, store.formed, observed)
+  if (serving === undefined) return []
+  const isKnown =
+    clusterId === undefined || [store.formed, ...store.closed].some((each) => each.clusterId === clusterId)
+  return [
+    ...(isKnown ? [] : [`it replaces the cluster ${clusterId}, which pki/ does not know`]),
+    ...gone.flatMap(({ name }) => (serving.includes(name) ? [`${name} is not gone, but serves`] : [])),
+  ]
 }
 
 /** Gives the data a path of this controller, to which the user can copy the file. */

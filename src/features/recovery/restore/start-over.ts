@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 
+import { clusterTokenOn } from '../../../observe/cluster-token.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { envValues } from '../../../etcd/settings/env-file.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
@@ -86,7 +87,7 @@ function attemptOn(cluster: Cluster, on: ReachedHost): Attempt | undefined {
   if (ownershipOf(cluster, on, 'settings').kind !== 'ours')
     return on.formed && { clusterId: on.formed.clusterId, token: on.formed.token, peerUrls: [] }
   const settings = envValues(on.files.get(layoutOf(cluster).env)?.text ?? '')
-  const { ETCD_INITIAL_CLUSTER: members = '', ETCD_INITIAL_CLUSTER_TOKEN: token = '' } = settings
+  const [members, token] = [settings['ETCD_INITIAL_CLUSTER'] ?? '', clusterTokenOn(cluster, on) ?? '']
   if (members === initialCluster(cluster)) return undefined
   const peerUrls = members.split(',').map((member) => member.slice(member.indexOf('=') + 1))
   return { clusterId: idsOfNewCluster(peerUrls, token).clusterId, token, peerUrls }

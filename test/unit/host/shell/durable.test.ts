@@ -67,7 +67,7 @@ test('scripts rename and sync only with the functions of durable.sh', () => {
   const ownWays = [
     /^src\/host\/shell\//,
     // Timers run these without the controller's functions.
-    /\/job\/|defrag-file\.sh$/,
+    /\/job\/|catalog\.sh$|defrag-file\.sh$/,
     // These move complete files within one file system, or within a directory that is renamed afterwards.
     /(install-and-prove|previous-tool|restore-data)\.sh$/,
     // This snapshot stays only until it is downloaded.
