@@ -132,7 +132,7 @@ export class FakeCluster {
       this.#change(name, 'disable')
       Object.assign(on, { enabled: false, runs: false })
     }
-    if (text.includes('mv -T')) {
+    if (text.includes('move_file "$folder/member"')) {
       this.#change(name, 'set aside')
       const { data } = clusterOn(this.#cluster, name).paths
       for (const path of on.files.keys()) if (path.startsWith(`${data}/member`)) on.files.delete(path)

@@ -14,6 +14,7 @@ const patterns: [RegExp, string][] = [
 const allowed = [
   // The key of operation records for a suspended operation.
   'src/engine/operation.ts: beneath',
+  'src/observe/parse/claim.ts: beneath',
   // A state in the output of `certs list`.
   'docs/certificates.md: `former`',
   'src/features/certificates/certs/entry.ts: `former`',

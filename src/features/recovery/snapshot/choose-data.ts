@@ -13,7 +13,7 @@ import {
   type RestoredBy,
 } from '../../backups/api.ts'
 import { reachFrom, readSegments, timeOfEnd } from '../../journal/api.ts'
-import { archiveOnHosts, openArchive, type Archive } from '../replay/archive.ts'
+import { archiveIn, archiveOnHosts, type Archive } from '../replay/archive.ts'
 import { choosePoint, type Point, type PointChoice } from '../replay/point.ts'
 import { newestOf } from './newest-backup.ts'
 
@@ -54,7 +54,7 @@ async function open(session: Session, { copies, name, clusterId }: DataChoice): 
   if (copies !== undefined) {
     for (const why of copies.leftOut)
       session.emit({ type: 'warning', message: `${why}, so newer copies may be left out` })
-    return openArchive(session, copies)
+    return archiveIn(session, copies)
   }
   const { backups, unread } = await readListing(session)
   const isWanted = (backup: BackupJson): boolean =>
