@@ -107,6 +107,7 @@ test('a controller shows the inventory that the other one has applied, and asks 
   const refused = await ana.run('up')
   expectCode(refused, 'inventory-outdated')
   expect(eventsOf(refused, 'note').map(({ diff }) => diff)).toContainEqual(expect.stringMatching(/^-.*"reports"/m))
+  expectCode(await ana.run(['state passphrase', '--new', 'env:NEW'], { env: { NEW: second } }), 'inventory-outdated')
   expect(readFileSync(ana.file, 'utf8')).toBe(before)
   ana.edit({ tls })
   await expectDone(ana.run('up'))
