@@ -44,11 +44,11 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', {
     const lines = [
       "import type * as Old from './src/index.ts'",
       `import type * as Now from ${JSON.stringify(index)}`,
-      'type Keys<T> = T extends object ? keyof T : T',
+      'type KeysOf<T> = T extends object ? keyof T : T',
       'type None<Missing extends never> = Missing',
       ...types.map((name) => {
         const type = `${name}${typeArguments[name] ?? ''}`
-        return `export type ${name} = None<Exclude<Keys<Old.${type}>, Keys<Now.${type}>>>`
+        return `export type ${name} = None<Exclude<KeysOf<Old.${type}>, KeysOf<Now.${type}>>>`
       }),
       ...types
         .filter((name) => ofInventory.includes(name))
