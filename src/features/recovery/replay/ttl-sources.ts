@@ -87,7 +87,10 @@ async function askMember(session: Session, name: string, ids: readonly bigint[])
   }
 }
 
-/** Only a leader reports a TTL. Without one, a running member still gives a snapshot, and a stopped one has its database. */
+/**
+ * Only a leader reports a TTL. Without one, a member that answers still gives a snapshot. A member that is stopped, or has waited for the
+ * quorum since its start, has only its database, and does not write to it.
+ */
 async function readMembers(session: Session, observed: ObservedState, scratch: string): Promise<Ttls> {
   const ttls = new Map<bigint, number>()
   // The warnings of a snapshot are about a file that the user keeps.
@@ -95,7 +98,9 @@ async function readMembers(session: Session, observed: ObservedState, scratch: s
   const copies =
     highestRevision(observed) > 0
       ? [() => takeSnapshot(quiet, scratch)]
-      : survivorsOf(session.cluster, observed).map((name) => () => copyDatabase(session, name, scratch))
+      : survivorsOf(session.cluster, observed).map(
+          (name) => () => copyDatabase(session, name, scratch, { mayBeInUse: true }),
+        )
   try {
     for (const copy of copies) {
       await copy()

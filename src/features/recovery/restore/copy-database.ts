@@ -11,11 +11,15 @@ import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Session } from '../../../session/session.ts'
 import { receiveSnapshot, SourceFailed } from '../../../session/transfer/receive.ts'
 
-/** Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an earlier copy. */
+/**
+ * Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an earlier copy. With
+ * `mayBeInUse`, the member may run. Such a copy may be inconsistent, so never restore it.
+ */
 export async function copyDatabase(
   { cluster, connections, signal, emit }: Session,
   host: NodeName,
   file: string,
+  { mayBeInUse = false } = {},
 ): Promise<void> {
   const named = { id: `database-${host}`, what: `copy the database of ${host}` }
   rmSync(file, { force: true })
@@ -27,7 +31,7 @@ export async function copyDatabase(
   const damaged = (stderr: string): SourceFailed => failed({ code: 0, stderr })
   await task(emit, named, () =>
     receiveSnapshot({ emit, file, sizeBytes: Infinity, addsChecksum: true, damaged }, async (local) => {
-      const script = { text: readUnused, args: [databaseOf(cluster, host)] }
+      const script = { text: mayBeInUse ? 'cat -- "$1"' : readUnused, args: [databaseOf(cluster, host)] }
       const stdoutTo = (chunk: Uint8Array): void => {
         local.write(chunk)
         emit({ type: 'progress', ...named, host, done: local.sizeBytes(), unit: 'bytes' })
