@@ -2,8 +2,8 @@
 # without members, and the cluster never elects a leader. Such a log contains no data. Arguments: data directory, WAL directory or empty,
 # service; then those of the script that follows.
 
-# A log on a failing disk may have members.
-lacks_members() { head -c 65536 "$1" >/dev/null && ! head -c 65536 "$1" | grep -aqF peerURLs; }
+# A log on a failing disk may have members. One with any URL has had a leader: etcd 3.8 writes no .snap file that would show that.
+lacks_members() { head -c 65536 "$1" >/dev/null && ! head -c 65536 "$1" | grep -aqF -e peerURLs -e ://; }
 first=
 for file in "${2:-$1}"/member/*.wal "$1"/member/wal/*.wal; do
   if [ -f "$file" ]; then first=$file; break; fi

@@ -12,7 +12,7 @@ import { atLeast } from '../../../src/etcd/releases/versions.ts'
 import { output, recordedVersions, recording } from './recordings.ts'
 
 test('there are recordings of every minor version from 3.3 to 3.7', () => {
-  expect(recordedVersions).toEqual(['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', '3.7.4'])
+  expect(recordedVersions).toEqual(['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.16', '3.7.3'])
 })
 
 describe.each(recordedVersions)('etcdctl %s', (version) => {

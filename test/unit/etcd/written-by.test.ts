@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { backlogJob, journalJob } from '../../../src/features/backups/job/journal-texts.ts'
+import { backupJob } from '../../../src/features/backups/job/texts.ts'
 import { etcdctlWrapper } from '../../../src/etcd/service/etcdctl-wrapper.ts'
 import { memberEnv } from '../../../src/etcd/settings/member-env.ts'
 import { unitText } from '../../../src/etcd/service/unit.ts'
@@ -11,7 +13,7 @@ import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
  * The checksum of all text files that etcd-deploy writes, for each revision. If this test fails, add the new checksum at the end, and 1 to
  * the revision in written-by.ts. Never replace a checksum that was pushed.
  */
-const revisions = ['no record', 'f7f8ecc16064e7ce', '5796078017f88010', '4aab3c160e632a6c']
+const revisions = ['no record', 'f7f8ecc16064e7ce', '5796078017f88010', '4aab3c160e632a6c', '31977609a1123427']
 
 test('each change of the files on hosts has its own revision', () => {
   const texts = [
@@ -27,6 +29,9 @@ test('each change of the files on hosts has its own revision', () => {
         env.replace(/^# Written by .*$/m, ''),
         unitText(of, node, 219),
         unitText(of, node, 252),
+        backupJob(of),
+        journalJob(of),
+        backlogJob(of),
       ]
     }),
   )

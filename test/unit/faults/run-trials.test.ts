@@ -71,8 +71,8 @@ test('a run for a release resumes with the trials that have not passed', async (
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const release = { program: 'one', file: join(folder, 'one.json'), operations: ['restart'], isWanted: () => true }
   const first = await runRelease(release, twoLabs({ 'restart · kill · event 2': 2 }))
-  expect(summaryText(first)).toMatch(/\n9 passed, 1 failed$/)
+  expect(summaryText(first)).toMatch(/\n11 passed, 1 failed$/)
   const again = twoLabs()
-  expect(summaryText(await runRelease(release, again))).toBe('10 passed, 0 failed')
+  expect(summaryText(await runRelease(release, again))).toBe('12 passed, 0 failed')
   expect(again.ran).toEqual(['1: restart · kill · event 2'])
 })

@@ -76,6 +76,17 @@ save() {
   protect_member "$kib"
 }
 
+# After a boot, the member may still load its data or lack a quorum, and the next run is a whole interval later. Only a run of the timer waits.
+await_member() {
+  [ "${service_name:-}" ] || return 0
+  for _ in $(seq 120); do
+    case $(for each in -backup.timer .service; do systemctl show "$service_name$each" -p SubState 2>/dev/null || :; done) in
+    SubState=running?SubState=start*) sleep 5 ;;
+    *) return 0 ;;
+    esac
+  done
+}
+
 tidy() { if [ -d "$folder" ]; then remove_incomplete "$folder"; remove_old "$folder"; fi; }
 finish() {
   [ -z "$part" ] || rm -f "$part"
@@ -88,6 +99,7 @@ folder='' part='' copying='' restore=''
 if [ -f "${HOME:-}/restore" ]; then read -r restore <"$HOME/restore" || :; rm -f "$HOME/restore"; fi
 trap finish EXIT
 trap 'exit 1' HUP INT TERM
+await_member
 folder=$(present_folder)
 take_turn 1800
 # First of all, because a full disk may be the reason why no member answers.

@@ -44,6 +44,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
   const values = {
     cluster: name,
     node: node.name,
+    service_name: cluster.service.name,
     directory: backup.directory,
     metrics: `${backup.metricsDirectory}/${cluster.service.name}-backup.prom`,
     data,

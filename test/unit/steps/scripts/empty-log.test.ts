@@ -11,6 +11,7 @@ test.each([
   ['without entries is moved away, as its member would never have a leader', '', [], ['member.DATE'], 60],
   ['that cannot be read stays', 'unreadable', [], ['member'], 60],
   ['with the first members stays', '{"id":1,"peerURLs":["http://10.0.0.1:2380"]}', [], ['member'], 60],
+  ['of etcd 3.8 that continues after a snapshot stays', 'node1 https://10.0.0.1:2379', [], ['member'], 60],
   ['that continues after a snapshot stays', '', ['snap/0000000000000002-0000000000002711.snap'], ['member'], 60],
 ])('a log %s', async (_, entry, others, expected, ageS) => {
   const folder = await withLog(entry, ageS)
