@@ -88,7 +88,8 @@ async function runUnderLoad(tried: Tried): Promise<void> {
   if (isChain) expectChangesHit(hits)
   if (trial.fault === 'blackout when done') {
     hits.push('after the end')
-    await expectAllSaved(cluster.site, hosts)
+    // A boot would bring lost hosts back.
+    await expectAllSaved(cluster.site, begun.survivor === undefined ? hosts : [begun.survivor])
   }
   const needless = await elections?.needless()
   await begun.end?.(runs.length, { hasBooted })
