@@ -110,7 +110,7 @@ export const certificateOperations: readonly Operation[] = [
             expect(
               await hostOutput(
                 host,
-                'cd /etc/app; LC_ALL=C ls -A; cat loaded; rm -r /etc/app /run/etcd-deploy-clients.*',
+                'cd /etc/app; LC_ALL=C ls -A; cat loaded; rm -rf /etc/app /run/etcd-deploy-clients.*',
               ),
             ).toBe(`.${name}.reloaded\n${name}.crt\n${name}.key\nca.crt\nloaded\n${pem}`)
           site.edit({ tls })
