@@ -54,7 +54,10 @@ export function checkUnfinished(
   const error = new OperationUnfinished({
     exitCode: exitCode.refused,
     code: 'operation-unfinished',
-    message: `the operation ${unfinished.name} is unfinished`,
+    message:
+      unfinished.finish === ''
+        ? 'an operation record cannot be read'
+        : `the operation ${unfinished.name} is unfinished`,
     tried: 'look for operation records beside the inventory and on the hosts',
     answered: originOf(unfinished, observed),
     next: waysOut(unfinished, awayIn(observed)),
@@ -74,17 +77,14 @@ export function originOf(operation: OperationRecord, observed: ObservedState | u
 }
 
 export const claimCaution = 'root on a host can write such a record, so first make sure that a colleague has begun this'
+export const claimRemoval =
+  'if no colleague has begun it: on each host that claims it, delete /var/lib/etcd-deploy/etcd/operation.json (with service.name, that name instead of etcd)'
 
 /** The commands that end an unfinished operation: finish it, roll it back, or remove the member of a lost host. */
 export function waysOut(operation: OperationRecord, away: readonly NodeName[]): string[] {
   if (operation.claimed !== true) return commandsFor(operation, away)
-  const remove = 'delete operation.json below /var/lib/etcd-deploy on the hosts that have it'
-  if (operation.finish === '')
-    return [
-      'its record is unreadable: if a newer etcd-deploy has begun it, finish it with that one',
-      `if not, ${remove}`,
-    ]
-  return [claimCaution, ...commandsFor(operation, away), `if no colleague has begun it: ${remove}`]
+  if (operation.finish === '') return ['if a newer etcd-deploy has begun it, finish it with that one', claimRemoval]
+  return [claimCaution, ...commandsFor(operation, away), claimRemoval]
 }
 
 function commandsFor({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {

@@ -29,10 +29,11 @@ ed_sync() { # paths, each with a line end
     set -- "$@" "$ed_path/"
     ed_rest=${ed_rest#*"$ed_nl"}
   done
-  ! sync -f -- "$@" 2>/dev/null || return 0
+  # No signal ends a sync, so it must not hold the lock of the scripts.
+  ! sync -f -- "$@" 2>/dev/null 9<&- || return 0
   # coreutils before 8.24 can only sync all file systems.
   case $(sync --help 2>&1) in *--file-system*) echo "the changes could not be written to the disk of $*" >&2; return 1 ;; esac
-  sync
+  sync 9<&-
 }
 
 # All that the script has changed so far is on the disks before it continues.

@@ -27,7 +27,8 @@ export async function expectAllSaved(site: Site, hosts: readonly NodeName[]): Pr
   }
   const before = await list()
   await blackout(hosts)
-  expect(difference(before, await list()), 'files before (-) and after (+) the power cut').toEqual([])
+  const changed = difference(before, await list())
+  expect(changed, `files before (-) and after (+) the power cut:\n${changed.join('\n')}\n`).toEqual([])
 }
 
 /** Lists names, modes, owners, targets of links and contents. Reading a file does not save it. */

@@ -84,7 +84,7 @@ function removal(
       desiredFiles.length === 0
         ? `remove the timers for backups, and keep those in ${directory}`
         : `remove the timer for ${jobs.join(' and for ')}`,
-    why: 'they are no longer wanted',
+    why: 'the timers are no longer needed',
     script: {
       text: remove,
       args: [timers.join(' '), desiredFiles.length === 0 ? folders : '', ...metrics, ...surplus],

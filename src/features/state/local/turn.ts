@@ -2,6 +2,7 @@ import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { removePath } from '../../../base/durable-files.ts'
 import { refusedError } from '../../../base/errors.ts'
 import { hasCode } from '../../../pki/publish.ts'
 
@@ -26,7 +27,7 @@ export async function takeTurn(path: string, signal: AbortSignal): Promise<() =>
   const beat = setInterval(() => touch(path), beatMs).unref()
   return () => {
     clearInterval(beat)
-    rmSync(path, { force: true })
+    removePath(path)
   }
 }
 

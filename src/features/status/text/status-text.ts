@@ -7,7 +7,7 @@ import { adviceLines, cleanLine } from '../../../ui/text.ts'
 import { bytesText, countText } from '../../../ui/units.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
-import { claimCaution } from '../../../preflight/unfinished.ts'
+import { claimCaution, claimRemoval } from '../../../preflight/unfinished.ts'
 
 /** Formats the status: a headline, a table, then a line for each problem. */
 export function statusText(status: ClusterStatus, shown: Shown, sections: readonly StatusSection[]): string {
@@ -127,6 +127,7 @@ function operationLines({ operation }: ClusterStatus, colors: Colors): string[] 
     ...(claimed ? [`    ${claimCaution}`] : []),
     ...(finish === '' ? [] : [`    finish it: ${cleanLine(finish)}`]),
     ...(abort === null ? [] : [`    or cancel it, if that is still possible: ${cleanLine(abort)}`]),
+    ...(claimed ? [`    ${claimRemoval}`] : []),
   ]
 }
 
