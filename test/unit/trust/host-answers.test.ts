@@ -181,7 +181,7 @@ test('a command with the paths of one host is only for that host', () => {
 })
 
 test('the command that deletes old data has only plain names', () => {
-  const space = new Map([[of.paths.data, { freeKiB: 1, fileSystem: 'a' }]])
+  const space = new Map([['/var/lib/etcd', { freeKiB: 1, fileSystem: 'a' }]])
   const on = host(of, 'node1', { space, dataEntries: ['member.old', 'member.x;true'] })
   const advice = spaceProblems(of, of.nodes[0] ?? expect.fail(), on, { hasQuorum: true }).flatMap(
     ({ error }) => error.next,
