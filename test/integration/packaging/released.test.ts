@@ -104,7 +104,8 @@ describe.runIf(await hasReleasedCommits()).each(releasedCommits)('release %s', (
   })
 
   test('a CA rotation that the release paused is maintained and completed', { timeout: 180_000 }, async () => {
-    const begun = await released(['rotate-certs', '--ca'])
+    // The release asks before it replaces the files that the present program has written.
+    const begun = await released(['rotate-certs', '--ca', '--yes'])
     expect(begun.code, eventText(begun)).toBe(0)
     expect(begun.events.some(({ type }) => type === 'pause')).toBe(true)
 
