@@ -1,4 +1,4 @@
-import { mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
@@ -45,7 +45,9 @@ export const recoverOperations: readonly Operation[] = [
           await bringBack()
           site.edit({})
           rmSync(site.pki, { recursive: true })
-          renameSync(pki, site.pki)
+          // The directory of the controller may be on a disk of its own.
+          copyFolder(pki, site.pki)
+          rmSync(pki, { recursive: true })
           await hostOutput(
             'node1',
             `set -e; systemctl stop etcd; cd /var/lib/etcd; rm -r member; mv -T "$(ls -d member.2* | tail -n 1)" member; echo '${files}' | base64 -d | tar -xzP`,
