@@ -1,5 +1,4 @@
-/** Tests call the session without the command line, which otherwise hands it the features. */
-import { allFeatures } from '../src/features/all.ts'
-import { useFeatures } from '../src/session/feature.ts'
+/** Tests call the session without running the command line, which declares the features and their commands. */
+import { program } from '../src/cli/program.ts'
 
-useFeatures(allFeatures)
+program('0.0.0', () => {})

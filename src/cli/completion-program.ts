@@ -1,12 +1,18 @@
 import { Argument, type Command } from '@commander-js/extra-typings'
 
+import { declareCommand } from '../session/declare-command.ts'
 import type { Shell } from './completion-scripts.ts'
 import { exitCode, type ExitCode } from '../base/errors.ts'
 import { helped } from '../session/command-options.ts'
 
 export function addCompletion(root: Command, end: (code: ExitCode) => void): void {
   const shells: Shell[] = ['bash', 'zsh', 'fish']
-  helped(root.command('completion'), ['completion bash', 'completion fish'])
+  const completion = declareCommand(root, 'completion', {
+    kind: 'reads',
+    needs: 'nothing',
+    listed: { group: 'Reference', place: 20, summary: 'print a script for completion in bash, zsh or fish' },
+  })
+  helped(completion, ['completion bash', 'completion fish'])
     .description('print a script with which a shell completes commands, options and nodes')
     .addArgument(new Argument('<shell>', 'the shell').choices(shells))
     .argument('[words...]', 'after --: print only what can follow these words; the script uses this')

@@ -1,3 +1,4 @@
+import { commandTraits } from '../engine/command-traits.ts'
 import type { Emit } from '../engine/events.ts'
 import type { Attempts } from '../host/attempts.ts'
 import type { Connection } from '../host/host.ts'
@@ -108,24 +109,7 @@ function connectTimeoutMs(cluster: Machines, name: NodeName, { command, dead }: 
   const { connectMs } = timeoutsOf(cluster, name)
   // A longer limit than the default shows that hosts are slow, and a slow host must not count as dead.
   const isDead = dead?.includes(name) === true && connectMs <= 20_000
-  return Math.min(connectMs, isDead ? 5000 : (shortTimeoutsMs[command] ?? Infinity))
-}
-
-/** These commands do not wait long for a host that is switched off. */
-const shortTimeoutsMs: Partial<Record<string, number>> = {
-  status: 5000,
-  exec: 5000,
-  logs: 5000,
-  history: 5000,
-  space: 5000,
-  'certs list': 5000,
-  'member list': 5000,
-  'snapshot save': 5000,
-  'keys log': 5000,
-  'keys diff': 5000,
-  'keys get': 5000,
-  'keys restore': 5000,
-  'certs revoke': 10_000,
+  return Math.min(connectMs, isDead ? 5000 : (commandTraits(command).connectMs ?? Infinity))
 }
 
 export function closeAll(connections: ReadonlyMap<string, Connection>): void {

@@ -3,12 +3,12 @@ import type { Emit } from '../engine/events.ts'
 import { attempts } from '../host/attempts.ts'
 import type { Connection } from '../host/host.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
-import { createAsk, type AskPerson } from '../ui/ask.ts'
+import type { AskPerson } from '../ui/ask.ts'
 import { openRenderer } from '../ui/renderer.ts'
 import { closeAll, connectToAll, connectToMembers, type Connecting } from './connect.ts'
-import { onInterrupt } from './interrupt.ts'
+import { openDialog, type Dialog } from './dialog.ts'
 import { narrowed } from './inventory/find-node.ts'
-import { givenFlags, type CommonOptions } from './options.ts'
+import type { CommonOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
 import { fetchSharedState, notesAsWarnings } from './sharing.ts'
 import { toExitCode } from './print-error.ts'
@@ -45,20 +45,19 @@ export function withHostOutput(
   work: (hosts: HostOutputSession) => Promise<number>,
 ): Promise<number> {
   return toExitCode(options, async () => {
-    const interruption = new AbortController()
-    const { signal } = interruption
-    const stopListening = onInterrupt(interruption)
+    const dialog = openDialog(options)
+    const { signal, stopListening } = dialog
     let isRead = true
     const onError = (): void => {
       isRead = false
-      interruption.abort(
+      dialog.interrupt(
         new DeployError({ message: 'the reader of stdout has closed it', exitCode: exitCode.interrupted }),
       )
     }
     process.stdout.on('error', onError)
     const connections = new Map<string, Connection>()
     try {
-      const code = await work(await openHosts(about, options, connections, signal))
+      const code = await work(await openHosts(about, options, connections, dialog))
       if (signal.aborted) return isRead ? exitCode.interrupted : brokenPipe
       return code
     } catch (error) {
@@ -76,15 +75,15 @@ async function openHosts(
   { command, adapt = (cluster) => cluster }: HostOutput,
   options: HostOutputOptions,
   connections: Map<string, Connection>,
-  signal: AbortSignal,
+  dialog: Dialog,
 ): Promise<HostOutputSession> {
-  const ask = unlessQuiet(createAsk({ given: givenFlags(options), signal, aside: (question) => question() }))
+  const { signal } = dialog
+  const ask = unlessQuiet(dialog.ask)
   const reveal = secretReader(ask)
   const { cluster: written, state } = await loadCluster(options.inventory, reveal)
   const cluster = adapt(written)
   const on = narrowed(cluster, options.on)
   const emit = await eventPrinter(options)
-  for (const message of cluster.warnings) emit({ type: 'warning', message })
   const context = { command, options, emit, ask, reveal }
   const known = attempts()
   const connect = (

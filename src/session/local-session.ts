@@ -1,11 +1,11 @@
 import { usageError, type ExitCode } from '../base/errors.ts'
 import type { Cluster, RevealSecret } from '../inventory/model.ts'
 import type { PkiStore } from '../pki/store.ts'
-import { createAsk, type AskPerson } from '../ui/ask.ts'
+import type { AskPerson } from '../ui/ask.ts'
 import { colorsOf, type Colors } from '../ui/colors.ts'
 import { remarkLine } from '../ui/text.ts'
-import { givenFlags, type CommonOptions } from './options.ts'
-import { secretReader } from './secrets.ts'
+import { openDialog } from './dialog.ts'
+import type { CommonOptions } from './options.ts'
 import { toExitCode } from './print-error.ts'
 import type { StoredState } from '../state/state.ts'
 import { loadCluster } from './load-cluster.ts'
@@ -39,9 +39,9 @@ export function withLocalSession(
 ): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const colors = await colorsOf('stderr')
-    const { signal } = new AbortController()
-    const ask = createAsk({ given: givenFlags(options), signal, aside: (question) => question() })
-    const reveal = secretReader(ask)
+    const { ask, reveal, stopListening } = openDialog(options)
+    // Local work has nothing to clean up after Ctrl-C.
+    stopListening()
     const printNote = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
     const { cluster, state } = await loadCluster(options.inventory, reveal, { connects: false })
     if (cluster.state !== undefined && changes !== undefined && changesIf?.(cluster, await state.openPki()) !== false)
@@ -49,7 +49,6 @@ export function withLocalSession(
     const local = { cluster, state, ask, reveal, printNote, colors }
     if (cluster.state !== undefined && fetches !== undefined)
       await (await import('./connected-local.ts')).fetchFirst(local, fetches, options)
-    for (const warning of cluster.warnings) printNote(`${colors.yellow('!')} ${warning}`)
     return work({ ...local, store: await state.openPkiToSign() })
   })
 }

@@ -13,15 +13,6 @@ export interface ChangeOptions extends CommonOptions {
   allowDowntime?: true
 }
 
-/** Returns the flags that answer questions in advance. */
-export function givenFlags(options: ChangeOptions): Set<string> {
-  return new Set([
-    ...(options.yes === true ? ['--yes'] : []),
-    ...(options.allowDowntime === true ? ['--allow-downtime'] : []),
-    ...(options.acceptNewHostKeys === true ? ['--accept-new-host-keys'] : []),
-  ])
-}
-
 /** Returns the option for commands that messages suggest. It is empty if the user did not name the inventory either. */
 export function namedInventory({ inventory }: Pick<CommonOptions, 'inventory'>): string {
   if (inventory === undefined) return ''

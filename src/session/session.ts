@@ -2,28 +2,26 @@ import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { basename } from 'node:path'
 
+import { commandTraits } from '../engine/command-traits.ts'
 import type { Emit, RunEvent, RunSummary } from '../engine/events.ts'
 import type { RunContext } from '../engine/run-context.ts'
 import { DeployErrors, type ExitCode } from '../base/errors.ts'
 import { installFolders, layoutOf } from '../etcd/layout.ts'
 import type { Connection, Fence } from '../host/host.ts'
 import type { Cluster, NodeName, RevealSecret, SshTarget } from '../inventory/model.ts'
-import { countWarnings } from '../inventory/rules.ts'
 import { commandTimeout } from '../inventory/timeouts.ts'
 import { ownUser } from '../base/own-user.ts'
-import { createAsk, type AskPerson } from '../ui/ask.ts'
+import type { AskPerson } from '../ui/ask.ts'
 import { errorJson, exitCodeOf } from '../ui/errors.ts'
-import { asksForChanges } from '../ui/phrases.ts'
 import { chooseRenderer, openRenderer, silentUntilChange } from '../ui/renderer.ts'
 import { openRunLog, type RunLog } from '../ui/run-log.ts'
 import { closeAll, connectToLiving, reconnecting, unreachable } from './connect.ts'
+import { openDialog } from './dialog.ts'
 import { features, type RunRecorder } from './feature.ts'
-import { onInterrupt } from './interrupt.ts'
 import { isUnfinished, liveRun } from './live-run.ts'
 import { narrowed } from './inventory/find-node.ts'
-import { givenFlags, type ChangeOptions } from './options.ts'
+import type { ChangeOptions } from './options.ts'
 import { answerFailure, wordFailure } from './print-error.ts'
-import { secretReader } from './secrets.ts'
 import { withSharedState, type Sharing } from './sharing.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import { readSource } from '../inventory/source/read.ts'
@@ -61,8 +59,6 @@ export interface EventSessionOptions {
   silentUnlessChanging?: boolean
   /** The command prints output of the hosts, which a live view would hold back. */
   printsHostOutput?: true
-  /** The command may leave out nodes, and warns of the number of members itself. */
-  countsMembers?: true
   /** Treats every question as if there were no terminal. */
   isUnattended?: true
   /** Returns the cluster to work on, instead of that of the inventory. */
@@ -83,7 +79,6 @@ export async function withSession(
     stdout = 'events',
     silentUnlessChanging = false,
     printsHostOutput,
-    countsMembers,
     isUnattended,
     adapt,
     dead,
@@ -93,9 +88,6 @@ export async function withSession(
   work: (session: Session, reconnect: Reconnect, connected: Promise<void>) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const begunMs = performance.now()
-  const interruption = new AbortController()
-  const { signal } = interruption
-  const stopListening = onInterrupt(interruption)
   const verbose = options.verbose === true
   const json = options.json === true && stdout === 'events'
   const isTTY = process.stderr.isTTY && printsHostOutput !== true
@@ -119,14 +111,13 @@ export async function withSession(
     if (json) process.stdout.write(text)
     else answers.push(text)
   }
-  const ask = createAsk({ given: givenFlags(options), signal, aside: renderer.aside, isUnattended })
+  const { ask, reveal, signal, stopListening } = openDialog(options, { aside: renderer.aside, isUnattended })
   let connections = new Map<string, Connection>()
   let log: RunLog | undefined
   let recorder: RunRecorder | undefined
   let code: ExitCode
   let failure: { error: unknown } | undefined
   try {
-    const reveal = secretReader(ask)
     const local = await loadCluster(options.inventory, reveal)
     const [cluster, state] = [(await adapt?.(local)) ?? local.cluster, local.state]
     const on = narrowed(cluster, options.on)
@@ -134,16 +125,14 @@ export async function withSession(
     events.push(log.emit)
     const { name, version, nodes, warnings } = cluster
     emit({ type: 'run-begin', command, cluster: name, version, nodes: nodes.map((node) => node.name) })
-    const later = countsMembers === true ? countWarnings(nodes.length) : []
-    // Read-only commands do not repeat them.
-    if (command === 'plan' || asksForChanges(command))
-      for (const message of warnings.filter((each) => !later.includes(each))) emit({ type: 'warning', message })
+    const { kind, warnsOfInventory } = commandTraits(command)
+    if (warnsOfInventory === true) for (const message of warnings) emit({ type: 'warning', message })
     const connecting = { command, options, emit, ask, reveal, signal, dead: await dead?.({ cluster, state }) }
     const living = await connectToLiving(cluster, await reachAlso?.({ cluster, state }), connecting)
     connections = living.connections
     const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const token = randomBytes(16).toString('hex')
-    const recording = asksForChanges(command) ? features().find((each) => 'recordRun' in each) : undefined
+    const recording = kind === 'reads' ? undefined : features().find((each) => 'recordRun' in each)
     recorder = await recording?.recordRun?.({ cluster, connections, command, id: token })
     if (recorder !== undefined) events.push(recorder.emit)
     const fence = { dir: layoutOf(cluster).lockDir, folders: installFolders(cluster), token, holder, log: recorder }

@@ -1,28 +1,11 @@
+import { commandTraits } from '../engine/command-traits.ts'
 import type { RunEvent } from '../engine/events.ts'
 import { adviceLines } from './text.ts'
 import { amountText, countText, durationText } from './units.ts'
 
-/** Whether a command can change something. All others end with their own output instead of a summary. */
+/** Whether a run ends with a summary. `command` is empty if the run has failed before it began. */
 export function asksForChanges(command: string): boolean {
-  return ![
-    'status',
-    'plan',
-    'history',
-    'maintain --dry-run',
-    'space',
-    'snapshot save',
-    'check',
-    'certs list',
-    'member list',
-    'auth list',
-    'backup list',
-    'backup fetch',
-    'backup now',
-    'snapshot test',
-    'keys log',
-    'keys diff',
-    'keys get',
-  ].includes(command)
+  return command === '' || commandTraits(command).kind !== 'reads'
 }
 
 /** Describes an event in one line. Returns undefined for events that are only for programs. */

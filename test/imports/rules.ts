@@ -23,7 +23,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   cli:        { imports: ['features/all.ts', 'session', 'ui', 'inventory/load.ts'], types: ['features'], packages: [commander] },
   features:   { imports: ['../playbooks', 'session', ...upToUi], types: [host, state], packages: [commander, 'age-encryption', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', 'zxcvbn'] },
   session:    { imports: [state, ...upToUi], types: [host], packages: [commander, 'p-limit', 'zod'] },
-  ui:         { types: ['engine/events.ts', model], packages: ['chalk', 'get-east-asian-width', 'listr2'] },
+  ui:         { imports: ['engine/command-traits.ts'], types: ['engine/events.ts', model], packages: ['chalk', 'get-east-asian-width', 'listr2'] },
   preflight:  { imports: upToDesired, types: [host, state] },
   steps:      { imports: upToDesired, types: [host] },
   desired:    { imports: [...upToObserve, 'binaries'], types: [host, state], packages: ['diff'] },

@@ -2,12 +2,17 @@ import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 /** The types of commander take the dots for a list of arguments, but the value is one text. */
 const mapFlag = '--map <old=new,...>' as '--map <text>'
 
 export function addChangeIp(root: Command, end: (code: ExitCode) => void): void {
-  withHostOptions(root.command('change-ip'), [
+  const changeIp = declareCommand(root, 'change-ip', {
+    kind: 'changes',
+    listed: { group: 'Operate', place: 50, summary: 'change the addresses, ports or DNS names of members' },
+  })
+  withHostOptions(changeIp, [
     'change-ip node2 10.0.0.9',
     'change-ip node2 --client-port 2479',
     'change-ip --map 10.0.0.1=10.1.0.1,10.0.0.2=10.1.0.2,10.0.0.3=10.1.0.3',

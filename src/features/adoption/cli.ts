@@ -9,9 +9,15 @@ import {
   withHostOptions,
   sharedState,
 } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
-  withHostOptions(root.command('adopt'), [
+  const adopt = declareCommand(root, 'adopt', {
+    kind: 'reads',
+    variants: { '--convert': { kind: 'changes', warnsOfInventory: true }, '--revert': { kind: 'changes' } },
+    listed: { group: 'Start', place: 20, summary: 'take over a running etcd that another tool has set up' },
+  })
+  withHostOptions(adopt, [
     'adopt 10.0.0.1',
     'adopt 10.0.0.1 --user root --output prod.ts',
     'adopt --convert -i prod.ts',

@@ -2,13 +2,10 @@ import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
 import type { RunEvent } from '../../engine/events.ts'
 import { examineInventory, refusal } from '../../inventory/resolve.ts'
 import { nameProblem } from '../../inventory/names.ts'
+import { openDialog } from '../../session/dialog.ts'
 import { answersOf, type InitOptions } from '../../session/inventory/answers.ts'
 import { createInventory, newInventoryPath } from '../../session/inventory/create.ts'
-import { onInterrupt } from '../../session/interrupt.ts'
-import { givenFlags } from '../../session/options.ts'
 import { toExitCode } from '../../session/print-error.ts'
-import { secretReader } from '../../session/secrets.ts'
-import { createAsk } from '../../ui/ask.ts'
 import { remarkLine } from '../../ui/text.ts'
 import { offeredState, stateAdvice } from '../../session/inventory/offer-state.ts'
 import { binariesOf, withBinaries } from './inventory/binaries-option.ts'
@@ -39,14 +36,10 @@ export interface InspectOptions extends Pick<
 export function inspect(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const file = await newInventoryPath(options.output)
-    const interruption = new AbortController()
-    const stopListening = onInterrupt(interruption)
-    const { signal } = interruption
-    const ask = createAsk({ given: givenFlags(options), signal, aside: (work) => work() })
+    const { ask, reveal, signal, stopListening } = openDialog(options)
     const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${remarkLine(line)}\n`)
     const ssh = await sshOf(addresses, options, file)
     const binaries = await binariesOf(options.binaries, file)
-    const reveal = secretReader(ask)
     const auth = await rootOf(options.rootPassword, file, reveal)
     // An inspection asks nothing, so only its report offers this.
     const shared = await offeredState(options, undefined, print)

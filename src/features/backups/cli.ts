@@ -2,26 +2,28 @@ import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { withHostOptions } from '../../session/command-options.ts'
+import { declareCommand, declareParent } from '../../session/declare-command.ts'
 
 export function addBackup(root: Command, end: (code: ExitCode) => void): void {
-  const backup = root
-    .command('backup')
-    .description('work with the backups that the hosts save by themselves')
-    .exitOverride()
+  const backup = declareParent(root, 'backup', {
+    group: 'Operate',
+    place: 110,
+    summary: 'list, start and fetch the backups on the hosts',
+  }).description('work with the backups that the hosts save by themselves')
 
-  withHostOptions(backup.command('list'), ['backup list', 'backup list -i prod.ts --json'])
+  const list = declareCommand(backup, 'list', { kind: 'reads' })
+  withHostOptions(list, ['backup list', 'backup list -i prod.ts --json'])
     .description('list the backups on all hosts, the newest first, and the times that the journal can restore')
     .action(async (options) => end(await (await import('./list.ts')).backupList(options)))
 
-  withHostOptions(backup.command('now'), ['backup now', 'backup now --on node2'])
+  const now = declareCommand(backup, 'now', { kind: 'reads' })
+  withHostOptions(now, ['backup now', 'backup now --on node2'])
     .description('save a backup on each host now, one after the other, and then the journal')
     .option('--on <nodes>', 'only on these nodes (names, separated by commas)')
     .action(async (options) => end(await (await import('./now.ts')).backupNow(options)))
 
-  withHostOptions(backup.command('fetch'), [
-    'backup fetch 2026-11-21T06-00-00Z-node1',
-    'backup fetch 2026-11-21T06-00-00Z-node1 old.db',
-  ])
+  const fetch = declareCommand(backup, 'fetch', { kind: 'reads' })
+  withHostOptions(fetch, ['backup fetch 2026-11-21T06-00-00Z-node1', 'backup fetch 2026-11-21T06-00-00Z-node1 old.db'])
     .description('copy a backup from its host, and verify it')
     .argument('<name>', 'name of the backup, as in backup list')
     .argument('[file]', 'local file to write (default: the name with .db)')

@@ -2,9 +2,14 @@ import { Option, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { withFile, withHostOptions } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 export function addCheck(root: Command, end: (code: ExitCode) => void): void {
-  withHostOptions(root.command('check'), ['check', 'check inventory.ts --write', 'check --load s'])
+  const check = declareCommand(root, 'check', {
+    kind: 'reads',
+    listed: { group: 'Start', place: 30, summary: 'measure whether disks, network and hardware suit etcd' },
+  })
+  withHostOptions(check, ['check', 'check inventory.ts --write', 'check --load s'])
     .description('measure disks, network and hardware: do the hosts suit etcd, and for how large a cluster?')
     .argument('[inventory]', 'inventory file')
     .option('--write', 'write the recommended heartbeat interval and election timeout into the inventory')

@@ -2,9 +2,14 @@ import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { basic, changing, withFile, withHostOptions, sharedState } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
-  withHostOptions(root.command('init'), [
+  const init = declareCommand(root, 'init', {
+    kind: 'reads',
+    listed: { group: 'Start', place: 10, summary: 'create an inventory, and test its hosts' },
+  })
+  withHostOptions(init, [
     'init',
     "init --cluster prod --etcd 3.6.17 --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --user deploy",
     'init dr.ts --cluster dr --etcd 3.6.17 --nodes db1=10.1.0.1 --user root --tls off --no-try',
@@ -27,29 +32,55 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       end(await (await import('./init/command.ts')).init(withFile(options, file), root.version() ?? '')),
     )
 
-  changing(root.command('up'), ['up', 'up inventory.ts', 'up --yes --json'])
+  const up = declareCommand(root, 'up', {
+    kind: 'changes',
+    inventory: 'applies',
+    warnsOfInventory: true,
+    sharedState: 'with the first probe',
+    listed: { group: 'Start', place: 50, summary: 'create the cluster, or change it to match the inventory' },
+  })
+  changing(up, ['up', 'up inventory.ts', 'up --yes --json'])
     .description('create the cluster, or change it to match the inventory')
     .argument('[inventory]', 'inventory file')
     .action(async (file, options) => end(await (await import('./up.ts')).up(withFile(options, file))))
 
-  withHostOptions(root.command('plan'), ['plan', 'plan inventory.ts --detailed-exitcode'])
+  const plan = declareCommand(root, 'plan', {
+    kind: 'reads',
+    inventory: 'previews',
+    warnsOfInventory: true,
+    sharedState: 'with the first probe',
+    listed: { group: 'Start', place: 40, summary: 'show the changes that up would make' },
+  })
+  withHostOptions(plan, ['plan', 'plan inventory.ts --detailed-exitcode'])
     .description('show the changes that up would make, with diffs')
     .argument('[inventory]', 'inventory file')
     .option('--on <nodes>', 'show only the changes on these nodes (names, separated by commas)')
     .option('--detailed-exitcode', 'exit with code 4 if there are changes')
     .action(async (file, options) => end(await (await import('./plan.ts')).plan(withFile(options, file))))
 
-  changing(root.command('restart'), ['restart', 'restart inventory.ts --on node2'])
+  const restart = declareCommand(root, 'restart', {
+    kind: 'repairs',
+    listed: { group: 'Operate', place: 180, summary: 'restart the members one at a time' },
+  })
+  changing(restart, ['restart', 'restart inventory.ts --on node2'])
     .description('restart the members one at a time, the leader last')
     .argument('[inventory]', 'inventory file')
     .action(async (file, options) => end(await (await import('./restart.ts')).restart(withFile(options, file))))
 
-  changing(root.command('stop'), ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
+  const stop = declareCommand(root, 'stop', {
+    kind: 'repairs',
+    listed: { group: 'Operate', place: 190, summary: 'stop the cluster, or some members' },
+  })
+  changing(stop, ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
     .description('stop the cluster, or with --on some members; they start again when their hosts boot')
     .argument('[inventory]', 'inventory file')
     .action(async (file, options) => end(await (await import('./stop.ts')).stop(withFile(options, file))))
 
-  withHostOptions(root.command('start'), ['start', 'start inventory.ts', 'start --on node1,node2'])
+  const start = declareCommand(root, 'start', {
+    kind: 'repairs',
+    listed: { group: 'Operate', place: 200, summary: 'start all stopped members' },
+  })
+  withHostOptions(start, ['start', 'start inventory.ts', 'start --on node1,node2'])
     .description('start all stopped members at once, and wait until they are healthy')
     .argument('[inventory]', 'inventory file')
     .option(
@@ -58,7 +89,12 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     )
     .action(async (file, options) => end(await (await import('./start.ts')).start(withFile(options, file))))
 
-  withHostOptions(root.command('down'), ['down', 'down inventory.ts --yes', 'down --without node3'])
+  const down = declareCommand(root, 'down', {
+    kind: 'changes',
+    sharedState: 'proven first',
+    listed: { group: 'Operate', place: 210, summary: 'remove the cluster from its hosts, and keep its data' },
+  })
+  withHostOptions(down, ['down', 'down inventory.ts --yes', 'down --without node3'])
     .description('remove the cluster from its hosts; its data is renamed, not deleted')
     .argument('[inventory]', 'inventory file')
     .option('--purge', 'delete the data, also older data that was renamed')
@@ -68,7 +104,11 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     )
     .action(async (file, options) => end(await (await import('./down/command.ts')).down(withFile(options, file))))
 
-  changing(root.command('run'), ['run ./chrony.ts', 'run ./chrony.ts prod.ts --dry-run', 'run ./mine.ts --on node2'])
+  const run = declareCommand(root, 'run', {
+    kind: 'changes',
+    listed: { group: 'Operate', place: 170, summary: 'run your own playbook' },
+  })
+  changing(run, ['run ./chrony.ts', 'run ./chrony.ts prod.ts --dry-run', 'run ./mine.ts --on node2'])
     .description(
       'run your own playbook, with the lock and quorum check of all commands, until no step finds a difference',
     )
@@ -79,7 +119,12 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       end(await (await import('./run/command.ts')).runPlaybook(playbook, withFile(options, file))),
     )
 
-  basic(root.command('inventory'), ['inventory', 'inventory prod.ts --json'])
+  const inventory = declareCommand(root, 'inventory', {
+    kind: 'reads',
+    needs: 'the inventory',
+    listed: { group: 'Reference', place: 10, summary: 'show the effective inventory, with all defaults' },
+  })
+  basic(inventory, ['inventory', 'inventory prod.ts --json'])
     .description('show the effective inventory, with all defaults and the origin of each value')
     .argument('[inventory]', 'inventory file')
     .option('--json', 'print one JSON object')

@@ -1,10 +1,19 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
 import { allowDowntime, withHostOptions, withFile } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 /** `exec` and `logs` print the output of all hosts, line by line. */
 export function addExec(root: Command, end: (code: number) => void): void {
-  withHostOptions(root.command('exec'), [
+  const exec = declareCommand(root, 'exec', {
+    kind: 'repairs',
+    connectMs: 5000,
+    variants: {
+      '--rolling': { kind: 'changes', recordsOnly: /^--(rolling|reboot|reboot=if-needed|sudo|continue|abort)$/ },
+    },
+    listed: { group: 'Operate', place: 160, summary: 'run a shell command on the hosts' },
+  })
+  withHostOptions(exec, [
     'exec -- uptime',
     'exec --on node1,node2 --sudo -- systemctl status etcd',
     "exec -- sh -c 'df -h /var/lib | tail -1'",
@@ -33,7 +42,12 @@ export function addExec(root: Command, end: (code: number) => void): void {
       else end(await (await import('./command.ts')).exec(words, options))
     })
 
-  withHostOptions(root.command('logs'), ['logs', 'logs --follow --on node2', 'logs inventory.ts --since 10m'])
+  const logs = declareCommand(root, 'logs', {
+    kind: 'reads',
+    connectMs: 5000,
+    listed: { group: 'Operate', place: 140, summary: 'show the journal of the etcd service' },
+  })
+  withHostOptions(logs, ['logs', 'logs --follow --on node2', 'logs inventory.ts --since 10m'])
     .description('show the journal of the etcd service, by default the last 100 lines of each host')
     .argument('[inventory]', 'inventory file')
     .option('-f, --follow', 'print new lines as they are written, until Ctrl-C')

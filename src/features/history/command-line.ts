@@ -1,3 +1,5 @@
+import { commandTraits } from '../../engine/command-traits.ts'
+
 /**
  * Returns the command line for the history. etcd-deploy takes no secrets as arguments, but the words of `exec` and URLs are the user's, and
  * may hold some.
@@ -5,7 +7,9 @@
 export function commandLine(command: string, args: readonly string[]): string {
   const end = args.includes('--') ? args.indexOf('--') : args.length
   const own = args.slice(0, end)
-  if (command.startsWith('exec')) return ['exec', ...own.filter((word) => execOption.test(word)), hidden].join(' ')
+  const { recordsOnly } = commandTraits(command)
+  if (recordsOnly !== undefined)
+    return [command.split(' ')[0], ...own.filter((word) => recordsOnly.test(word)), hidden].join(' ')
   const words = own
     .filter((word, index) => !commonOption.test(word) && !['-i', '--inventory'].includes(own[index - 1] ?? ''))
     .map((word) => (isPlain(word) ? word : hidden))
@@ -15,7 +19,6 @@ export function commandLine(command: string, args: readonly string[]): string {
 
 const hidden = '…'
 const longest = 200
-const execOption = /^--(rolling|reboot|reboot=if-needed|sudo|continue|abort)$/
 /** These say nothing about the change. */
 const commonOption = /^(-i.*|--inventory(=.*)?|--json|-[vy]+|--verbose|--yes|--accept-new-host-keys)$/
 

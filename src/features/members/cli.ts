@@ -2,21 +2,29 @@ import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { abort, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
+import { declareCommand, declareParent } from '../../session/declare-command.ts'
 
 export function addMember(root: Command, end: (code: ExitCode) => void): void {
-  const member = root.command('member').description('list, add, remove and replace members').exitOverride()
+  const member = declareParent(root, 'member', {
+    group: 'Operate',
+    place: 30,
+    summary: 'list, add, remove and replace members',
+  }).description('list, add, remove and replace members')
 
-  withHostOptions(member.command('list'), ['member list', 'member list --json'])
+  const list = declareCommand(member, 'list', { kind: 'reads', connectMs: 5000 })
+  withHostOptions(list, ['member list', 'member list --json'])
     .description("compare etcd's members with the nodes of the inventory")
     .action(async (options) => end(await (await import('./list.ts')).memberList(options)))
 
-  withHostOptions(member.command('add'), ['member add node4', 'member add node4 node5', 'member add node4 --abort'])
+  const add = declareCommand(member, 'add', { kind: 'changes', warnsOfInventory: true })
+  withHostOptions(add, ['member add node4', 'member add node4 node5', 'member add node4 --abort'])
     .description('add nodes of the inventory to the cluster, one at a time, first as learners')
     .argument('<nodes...>', 'names of new nodes in the inventory')
     .option('--abort', abort)
     .action(async (names, options) => end(await (await import('./add.ts')).memberAdd(names, options)))
 
-  withHostOptions(member.command('remove'), [
+  const remove = declareCommand(member, 'remove', { kind: 'changes' })
+  withHostOptions(remove, [
     'member remove node3',
     'member remove node3 --yes',
     'member remove 8e9e05c52164694d',
@@ -29,7 +37,8 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .option('--use-backup', useBackup)
     .action(async (name, options) => end(await (await import('./remove.ts')).memberRemove(name, options)))
 
-  withHostOptions(member.command('replace'), ['member replace node2', 'member replace node2 --with 10.0.0.9'])
+  const replace = declareCommand(member, 'replace', { kind: 'changes' })
+  withHostOptions(replace, ['member replace node2', 'member replace node2 --with 10.0.0.9'])
     .description('rebuild a member whose host or data was lost')
     .argument('<node>', 'the member')
     .option('--abort', abort)

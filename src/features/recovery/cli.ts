@@ -2,6 +2,7 @@ import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { abort, noSnapshot, skipHashCheck, useBackup, withHostOptions } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 const at = "the data of this time, from a backup and the journal: 14:02, '2026-03-01 14:02' or '10m ago'"
 const revision = 'the data of this revision, from a backup and the journal'
@@ -9,7 +10,11 @@ const noJournal = 'use the backup alone, without the later changes in the journa
 
 export function addRecover(root: Command, end: (code: ExitCode) => void): void {
   const examples = ['recover', 'recover --gone node2,node3', 'recover --gone node1,node2,node3 --from backup.db']
-  withHostOptions(root.command('recover'), examples)
+  const recover = declareCommand(root, 'recover', {
+    kind: 'repairs',
+    listed: { group: 'Emergencies', place: 30, summary: 'form a new cluster after permanent quorum loss' },
+  })
+  withHostOptions(recover, examples)
     .description('after permanent quorum loss: form a new cluster from the newest data that is left')
     .option('--abort', abort)
     .option('--gone <nodes>', 'confirm that these hosts are dead or switched off (names, separated by commas)')
@@ -25,11 +30,8 @@ export function addSnapshotRestore(root: Command, end: (code: ExitCode) => void)
   const snapshot = root.commands.find((command) => command.name() === 'snapshot')
   if (snapshot === undefined) throw new Error('all.ts must list backups before recovery')
 
-  withHostOptions(snapshot.command('test'), [
-    'snapshot test backup.db',
-    'snapshot test --latest',
-    "snapshot test --at '10m ago'",
-  ])
+  const test = declareCommand(snapshot, 'test', { kind: 'reads' })
+  withHostOptions(test, ['snapshot test backup.db', 'snapshot test --latest', "snapshot test --at '10m ago'"])
     .description('restore a snapshot into a throwaway etcd on one host, and compare all keys and values')
     .argument('[file]', 'local snapshot file, the name of a backup, or a directory of copies')
     .option('--latest', 'the newest backup on any host, and its journal')
@@ -48,7 +50,8 @@ export function addSnapshotRestore(root: Command, end: (code: ExitCode) => void)
     'snapshot restore backup.db',
     'snapshot restore /mnt/copies',
   ]
-  withHostOptions(snapshot.command('restore'), restores)
+  const restore = declareCommand(snapshot, 'restore', { kind: 'repairs' })
+  withHostOptions(restore, restores)
     .description('create a new cluster from a snapshot: on empty hosts, or with --replace instead of the present one')
     .argument(
       '[file]',

@@ -1,9 +1,16 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
 import { allowDowntime, withFile, withHostOptions } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 export function addSpace(root: Command, end: (code: number) => void): void {
-  withHostOptions(root.command('space'), ['space', 'space inventory.ts --keys', 'space --reclaim'])
+  const space = declareCommand(root, 'space', {
+    kind: 'reads',
+    connectMs: 5000,
+    variants: { '--reclaim': { kind: 'changes' } },
+    listed: { group: 'Emergencies', place: 40, summary: 'show the size of the databases, or free space' },
+  })
+  withHostOptions(space, ['space', 'space inventory.ts --keys', 'space --reclaim'])
     .description('show the size and growth of the databases, or free space after "database space exceeded"')
     .argument('[inventory]', 'inventory file')
     .option('--allow-downtime', allowDowntime)

@@ -1,9 +1,16 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 
 import { withHostOptions, withFile } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 export function addStatus(root: Command, end: (code: number) => void): void {
-  withHostOptions(root.command('status'), [
+  const status = declareCommand(root, 'status', {
+    kind: 'reads',
+    connectMs: 5000,
+    sharedState: 'with the first probe',
+    listed: { group: 'Operate', place: 10, summary: 'show the health, alarms and drift of every member' },
+  })
+  withHostOptions(status, [
     'status',
     'status inventory.ts --json',
     'status inventory.ts --watch 5s',

@@ -2,20 +2,18 @@ import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
 import type { Emit } from '../../engine/events.ts'
 import { attempts } from '../../host/attempts.ts'
 import type { Cluster } from '../../inventory/model.ts'
+import { openDialog } from '../../session/dialog.ts'
 import type { ClusterStatus } from './model.ts'
 import { deepened } from './deep.ts'
 import { readStatus } from './read.ts'
 import { statusOf } from './evaluate.ts'
-import { createAsk } from '../../ui/ask.ts'
 import { clustersText, type ClusterAnswer } from './text/clusters-text.ts'
 import { colorsOf } from '../../ui/colors.ts'
 import { errorJson } from '../../ui/errors.ts'
 import type { ErrorLine } from '../../ui/json.ts'
 import { openRenderer } from '../../ui/renderer.ts'
 import { closeAll, connectToMembers, type Connecting } from '../../session/connect.ts'
-import { onInterrupt } from '../../session/interrupt.ts'
-import { givenFlags, type CommonOptions } from '../../session/options.ts'
-import { secretReader } from '../../session/secrets.ts'
+import type { CommonOptions } from '../../session/options.ts'
 import { wordFailure } from '../../session/print-error.ts'
 import { loadCluster } from '../../session/load-cluster.ts'
 import { fetchSharedState, notesAsWarnings } from '../../session/sharing.ts'
@@ -30,13 +28,10 @@ export async function statusOfSeveral(
   files: readonly string[],
   options: CommonOptions & { metrics?: true },
 ): Promise<ExitCode> {
-  const interruption = new AbortController()
-  const stopListening = onInterrupt(interruption)
-  const { signal } = interruption
   const { stdout } = process
   const renderer = await openRenderer('plain', options.verbose)
-  const ask = createAsk({ given: givenFlags(options), signal, aside: (question) => question() })
-  const connecting = { command: 'status', options, ask, reveal: secretReader(ask), signal, attempts: attempts() }
+  const { ask, reveal, signal, stopListening } = openDialog(options)
+  const connecting = { command: 'status', options, ask, reveal, signal, attempts: attempts() }
   const answers: ClusterAnswer[] = []
   const waiting = files.entries()
   const work = async (): Promise<void> => {

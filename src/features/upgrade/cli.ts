@@ -2,14 +2,14 @@ import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
 import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '../../session/command-options.ts'
+import { declareCommand } from '../../session/declare-command.ts'
 
 export function addUpgrade(root: Command, end: (code: ExitCode) => void): void {
-  withHostOptions(root.command('upgrade'), [
-    'upgrade 3.6.17',
-    'upgrade 3.6.17 -i prod.ts --yes',
-    'upgrade',
-    'upgrade --abort',
-  ])
+  const upgrade = declareCommand(root, 'upgrade', {
+    kind: 'changes',
+    listed: { group: 'Operate', place: 40, summary: 'upgrade or downgrade etcd, one member at a time' },
+  })
+  withHostOptions(upgrade, ['upgrade 3.6.17', 'upgrade 3.6.17 -i prod.ts --yes', 'upgrade', 'upgrade --abort'])
     .description('upgrade or downgrade etcd one member at a time, or roll back an unfinished upgrade')
     .argument(
       '[release]',

@@ -3,6 +3,7 @@ import type { OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { bringBinaries } from '../../desired/fetch-binaries.ts'
+import { countWarnings } from '../../inventory/rules.ts'
 import { releaseOf, turned, wayArguments, wayRecorded, wayTo, type UpgradePath } from './upgrade-path.ts'
 import { parseVersion, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -212,7 +213,8 @@ async function checkBegin(
 ): Promise<Problem[]> {
   const { cluster, emit } = desired
   await refuseEarly(desired, observed, { ...upgrading, operation: allowed() })
-  for (const message of cluster.warnings) emit({ type: 'warning', message })
+  const ofCount = countWarnings(cluster.nodes.length)
+  for (const message of cluster.warnings.filter((each) => !ofCount.includes(each))) emit({ type: 'warning', message })
   refuse(desired, flawProblems((await desired.state.openPki())?.flaws ?? []))
   const problems = await firstProblems([
     async () => [

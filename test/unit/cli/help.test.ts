@@ -2,6 +2,7 @@ import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { describe, expect, test } from 'vitest'
 import { program } from '../../../src/cli/program.ts'
 import { callable } from '../../../src/cli/unknown-command.ts'
+import { commandTraits, declaredCommands } from '../../../src/engine/command-traits.ts'
 import { wholeName } from '../../../src/session/command-options.ts'
 
 function helpOf(command: CommandUnknownOpts): string {
@@ -36,14 +37,22 @@ describe.each(all.map(({ name, command }) => [name, command] as const))('%s --he
   })
 })
 
-// These commands do not connect to hosts. Some print a file instead of JSON.
-const local = ['certs issue', 'certs export', 'certs accept', 'certs import-ca', 'endpoints', 'inventory', 'monitoring']
-
-// These commands need no inventory.
-const alone = ['snapshot status', 'completion']
-
-test.each(all.filter(({ name }) => !alone.includes(name)))('$name has the common options', ({ name, command }) => {
-  const help = helpOf(command)
-  const taken = ['--yes', '--inventory', ...(local.includes(name) ? [] : ['--json', '--verbose'])]
-  for (const option of taken) expect(help).toContain(option)
+test('each command is declared with its kind, and each variant is an option of its command', () => {
+  const names = all.map(({ name }) => name)
+  const variants = all.flatMap(({ name, command }) => command.options.map(({ long }) => `${name} ${long}`))
+  const declared = [...declaredCommands().keys()].filter((name) => !variants.includes(name))
+  expect(declared.toSorted()).toEqual(names.toSorted())
 })
+
+test.each(all.filter(({ name }) => commandTraits(name).needs !== 'nothing'))(
+  '$name has the common options',
+  ({ name, command }) => {
+    const help = helpOf(command)
+    const taken = [
+      '--yes',
+      '--inventory',
+      ...(commandTraits(name).needs === 'the inventory' ? [] : ['--json', '--verbose']),
+    ]
+    for (const option of taken) expect(help).toContain(option)
+  },
+)

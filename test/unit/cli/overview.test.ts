@@ -2,6 +2,7 @@ import { Command } from '@commander-js/extra-typings'
 import { expect, test } from 'vitest'
 import { commandGroups } from '../../../src/cli/overview.ts'
 import { program } from '../../../src/cli/program.ts'
+import { listingOf } from '../../../src/session/declare-command.ts'
 
 const root = program('0.0.0', () => {})
 const lines = root
@@ -15,12 +16,11 @@ test('--help lists each command once, in one line of at most 80 columns', () => 
   expect(lines.filter((line) => line.length > 80 || line.startsWith('   '))).toEqual([])
 })
 
-test('each command has a group and a summary in src/cli/overview.ts', () => {
-  const others = commandGroups(root.commands).find(({ title }) => title === 'Other')
-  expect(others?.commands.map(({ command }) => command.name())).toBeUndefined()
+test('each command declares its group and its summary', () => {
+  expect(root.commands.filter((command) => listingOf(command) === undefined).map((each) => each.name())).toEqual([])
 })
 
 test('a command without a group is still listed', () => {
   const command = new Command('new').description('do something new')
-  expect(commandGroups([command])).toEqual([{ title: 'Other', commands: [{ command, summary: 'do something new' }] }])
+  expect(commandGroups([command]).at(-1)?.commands).toMatchObject([{ command, summary: 'do something new' }])
 })

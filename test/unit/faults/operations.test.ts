@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { program } from '../../../src/cli/program.ts'
 import { callable } from '../../../src/cli/unknown-command.ts'
+import { commandTraits } from '../../../src/engine/command-traits.ts'
 import { wholeName } from '../../../src/session/command-options.ts'
 import { exempt } from '../../faults/exempt.ts'
 import { nameOf } from '../../faults/operation.ts'
@@ -10,7 +11,9 @@ const commands = callable(program('0.0.0', () => {})).map((command) => wholeName
 const struck = new Set(operations.map(({ command }) => command))
 
 test('every command is tested with faults or exempt with a reason', () => {
-  const forgotten = commands.filter((command) => !struck.has(command) && !(command in exempt))
+  const forgotten = commands.filter(
+    (command) => commandTraits(command).kind !== 'reads' && !struck.has(command) && !(command in exempt),
+  )
   expect(forgotten, 'add them to test/faults/operations.ts or test/faults/exempt.ts').toEqual([])
 })
 

@@ -2,15 +2,18 @@ import { Option, type Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '../../../base/errors.ts'
 import { revocationReasons, type RevocationReason } from '../../../pki/revocation-reasons.ts'
 import { acceptNewHostKeys, basic, verbose, withFile } from '../../../session/command-options.ts'
+import { declareCommand, declareParent } from '../../../session/declare-command.ts'
 import { addSignerCommands } from '../signer/cli.ts'
 
 export function addCerts(root: Command, end: (code: ExitCode) => void): void {
-  const certs = root
-    .command('certs')
-    .description('list, issue, export and revoke certificates; import a CA; request them from your own')
-    .exitOverride()
+  const certs = declareParent(root, 'certs', {
+    group: 'Operate',
+    place: 70,
+    summary: 'list, issue, export and revoke certificates; import a CA',
+  }).description('list, issue, export and revoke certificates; import a CA; request them from your own')
 
-  basic(certs.command('list'), ['certs list', 'certs list prod.ts --json', 'certs list --local --max-days 30'])
+  const list = declareCommand(certs, 'list', { kind: 'reads', connectMs: 5000 })
+  basic(list, ['certs list', 'certs list prod.ts --json', 'certs list --local --max-days 30'])
     .description('list every certificate in pki/, on the disks of the hosts, and presented by the members')
     .argument('[inventory]', 'inventory file')
     .option('--json', 'print one JSON object')
@@ -21,7 +24,8 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('--max-days <days>', 'exit with code 4 if a certificate in use expires within this number of days')
     .action(async (file, options) => end(await (await import('./list.ts')).certsList(withFile(options, file))))
 
-  basic(certs.command('issue'), [
+  const issue = declareCommand(certs, 'issue', { kind: 'renews', needs: 'the inventory' })
+  basic(issue, [
     'certs issue apiserver --out /etc/kubernetes/pki/etcd-client',
     'certs issue backup --cn backup --org ops --days 90',
   ])
@@ -36,7 +40,8 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('--accept-new-host-keys', `with state: ${acceptNewHostKeys}`)
     .action(async (name, options) => end(await (await import('./issue.ts')).certsIssue(name, options)))
 
-  basic(certs.command('export'), [
+  const exportClient = declareCommand(certs, 'export', { kind: 'reads', needs: 'the inventory' })
+  basic(exportClient, [
     'certs export apiserver --format secret | kubectl apply -n kube-system -f -',
     'certs export backup --format p12 --out backup.p12',
   ])
@@ -48,7 +53,8 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('--password-file <file>', 'file with this password; if neither option is given, the command asks for it')
     .action(async (name, options) => end(await (await import('./export.ts')).certsExport(name, options)))
 
-  basic(certs.command('revoke'), ['certs revoke backup --reason keyCompromise', 'certs revoke 5F2A…'])
+  const revoke = declareCommand(certs, 'revoke', { kind: 'renews', connectMs: 10_000 })
+  basic(revoke, ['certs revoke backup --reason keyCompromise', 'certs revoke 5F2A…'])
     .description('revoke a certificate; members then reject it for new connections')
     .argument('<name-or-serial>', 'name of a client or member, or the serial number of one certificate')
     .addOption(
@@ -61,7 +67,8 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .option('--accept-new-host-keys', acceptNewHostKeys)
     .action(async (what, options) => end(await (await import('./revoke.ts')).certsRevoke(what, options)))
 
-  basic(certs.command('import-ca'), [
+  const importCa = declareCommand(certs, 'import-ca', { kind: 'changes', needs: 'the inventory' })
+  basic(importCa, [
     'certs import-ca --cert /etc/etcd/pki/ca.crt --key /etc/etcd/pki/ca.key',
     'certs import-ca prod.ts --p12 ca.p12 --passphrase-file ca.pass',
   ])

@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option, type Command } from '@commander-js/extra-
 import type { ExitCode } from '../../../base/errors.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
 import { changing, useBackup, withFile } from '../../../session/command-options.ts'
+import { declareCommand } from '../../../session/declare-command.ts'
 import { daysOf } from '../../../session/options.ts'
 import type { RotateOptions } from './command.ts'
 
@@ -10,7 +11,12 @@ export const withoutMachines =
   'pass a pause although the delivery to these machines of clients fails (names, separated by commas)'
 
 export function addRotateCerts(root: Command, end: (code: ExitCode) => void): void {
-  const rotate = changing(root.command('rotate-certs'), [
+  const rotateCerts = declareCommand(root, 'rotate-certs', {
+    kind: 'renews',
+    variants: { '--ca': { kind: 'changes' } },
+    listed: { group: 'Operate', place: 60, summary: 'renew the certificates, or replace the CA, without downtime' },
+  })
+  const rotate = changing(rotateCerts, [
     'rotate-certs',
     'rotate-certs --if-expiring 30d --yes',
     'rotate-certs --ca',

@@ -9,11 +9,17 @@ import {
   withFile,
   withHostOptions,
 } from '../../../session/command-options.ts'
+import { declareCommand, declareParent } from '../../../session/declare-command.ts'
 import { withoutMachines } from '../rotate/cli.ts'
 
 export function addTls(root: Command, end: (code: ExitCode) => void): void {
-  const tls = root.command('tls').description('enable TLS, or admit only members at the peer port').exitOverride()
-  withHostOptions(tls.command('enable'), ['tls enable', 'tls enable --mode server', 'tls enable --continue'])
+  const tls = declareParent(root, 'tls', {
+    group: 'Operate',
+    place: 80,
+    summary: 'enable TLS, or admit only members at the peer port',
+  }).description('enable TLS, or admit only members at the peer port')
+  const enable = declareCommand(tls, 'enable', { kind: 'changes' })
+  withHostOptions(enable, ['tls enable', 'tls enable --mode server', 'tls enable --continue'])
     .description('enable TLS on a running cluster, without downtime')
     .argument('[inventory]', 'inventory file')
     .option('--allow-downtime', allowDowntime)
@@ -27,7 +33,8 @@ export function addTls(root: Command, end: (code: ExitCode) => void): void {
     .option('--no-snapshot', noSnapshot)
     .option('--use-backup', useBackup)
     .action(async (file, options) => end(await (await import('./command.ts')).tlsEnable(withFile(options, file))))
-  withHostOptions(tls.command('isolate-peers'), ['tls isolate-peers'])
+  const isolatePeers = declareCommand(tls, 'isolate-peers', { kind: 'changes', sharedState: 'proven first' })
+  withHostOptions(isolatePeers, ['tls isolate-peers'])
     .description('admit only members at the peer port, where etcd checks no roles; needs no downtime')
     .argument('[inventory]', 'inventory file')
     .option('--allow-downtime', allowDowntime)

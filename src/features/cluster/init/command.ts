@@ -4,15 +4,12 @@ import { combineErrors, exitCode, refusedError, type ExitCode } from '../../../b
 import type { Cluster } from '../../../inventory/model.ts'
 import { examineInventory, refusal } from '../../../inventory/resolve.ts'
 import { sourceText } from '../../../inventory/source/print.ts'
+import { openDialog } from '../../../session/dialog.ts'
 import { createInventory, newInventoryPath } from '../../../session/inventory/create.ts'
-import { createAsk } from '../../../ui/ask.ts'
 import { remarkLine } from '../../../ui/text.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { answersOf, type InitOptions, type Raw } from '../../../session/inventory/answers.ts'
-import { onInterrupt } from '../../../session/interrupt.ts'
-import { givenFlags } from '../../../session/options.ts'
 import { addOwnDependency, addTypesOf, ownInstallation, type EditorHelp } from './editor-help.ts'
-import { secretReader } from '../../../session/secrets.ts'
 import { wordFailure } from '../../../session/print-error.ts'
 import { releaseProblems } from '../../../preflight/releases/problems.ts'
 import { offeredState, stateAdvice } from '../../../session/inventory/offer-state.ts'
@@ -23,10 +20,7 @@ import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
 export function init(options: InitOptions, version: string): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const file = await newInventoryPath(options.inventory)
-    const interruption = new AbortController()
-    const stopListening = onInterrupt(interruption)
-    const { signal } = interruption
-    const ask = createAsk({ given: givenFlags(options), signal, aside: (work) => work() })
+    const { ask, reveal, signal, stopListening } = openDialog(options)
     const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
     const isAttended = process.stdin.isTTY && process.stderr.isTTY
     const examined = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
@@ -46,7 +40,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
     const { cluster } = found
     for (const warning of cluster.warnings) print(`! ${warning}`)
     for (const { error } of releaseProblems(cluster.version)) [`! ${error.message}`, ...error.next].forEach(print)
-    const trying = { options, ask, reveal: secretReader(ask), signal, print }
+    const trying = { options, ask, reveal, signal, print }
     const hosts = options.try === false ? undefined : await testHosts(cluster, trying, isAttended)
     await createInventory(file, inventoryText(raw), cluster)
     const home = ownInstallation()

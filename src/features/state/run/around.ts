@@ -1,4 +1,5 @@
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
+import { commandTraits } from '../../../engine/command-traits.ts'
 import { endedMembers } from '../../../pki/state.ts'
 import type { Session } from '../../../session/session.ts'
 import type { FetchingSession, SharedRun } from '../../../session/sharing.ts'
@@ -12,28 +13,14 @@ import { hostsHolding } from '../sync/survey.ts'
 
 type Work = (session: Session) => Promise<ExitCode>
 
-/** Scripts run these often, and they begin by reading the hosts. */
-const frequent: ReadonlySet<string> = new Set(['up', 'plan', 'status'])
-
-/** These change `pki/` before or without a stage that would check the state. The last one is the trial of a schedule. */
-const writers: ReadonlySet<string> = new Set([
-  'down',
-  'auth enable',
-  'auth rotate-key',
-  'tls isolate-peers',
-  'maintain --dry-run',
-])
-
-/** These work on the state itself. */
-const own: ReadonlySet<string> = new Set(['state fetch', 'state resolve', 'state passphrase'])
-
 export async function around(session: Session, { command, options }: SharedRun, work: Work): Promise<ExitCode> {
-  if (own.has(command)) return work(session)
+  const { sharedState } = commandTraits(command)
+  if (sharedState === 'own') return work(session)
   const parts = partsOf(session, command)
   const keeper = new Keeper(session, command, parts)
-  const purges = command === 'down' && 'purge' in options
+  const purges = 'purge' in options
   try {
-    const code = await fetchAndWork(keeper, parts, { command, proves: writers.has(command) && !purges }, work)
+    const code = await fetchAndWork(keeper, parts, { command, proves: sharedState === 'proven first' && !purges }, work)
     const isDone = code === exitCode.done
     if (purges && isDone) await removeEverywhere(session, parts)
     else await finish(keeper, isDone)
@@ -64,7 +51,8 @@ async function fetchAndWork(
   work: Work,
 ): Promise<ExitCode> {
   const { session } = keeper
-  if (frequent.has(command) && mayBeginAtOnce(keeper, parts)) {
+  const { sharedState } = commandTraits(command)
+  if (sharedState === 'with the first probe' && mayBeginAtOnce(keeper, parts)) {
     await keeper.begin()
     const code = await ifUpToDate(session, parts, work)
     if (code !== 'outdated') return code
@@ -73,9 +61,9 @@ async function fetchAndWork(
   await keeper.begin()
   if (keeper.obstacle !== undefined && keeper.isRescue) warnOfObstacle(session, keeper.obstacle)
   // A warning would not be printed by a run with nothing to do, and the next renewal would fail.
-  if (keeper.obstacle !== undefined && command === 'maintain') throw keeper.obstacle
+  if (keeper.obstacle !== undefined && sharedState === 'required') throw keeper.obstacle
   // Its requests leave the controller, although it changes no host.
-  if (command === 'certs request') return keeper.changing(() => work(session))
+  if (sharedState === 'locked') return keeper.changing(() => work(session))
   if (proves) await keeper.prove()
   return work(session)
 }
@@ -113,11 +101,13 @@ async function finish(keeper: Keeper, isDone: boolean): Promise<void> {
 
 async function warnOfOtherInventory(keeper: Keeper, { local }: Parts, command: string): Promise<void> {
   const { session, isApplying, inventory } = keeper
-  if (isApplying || !frequent.has(command) || local.isInUse()) return
+  if (isApplying || commandTraits(command).sharedState !== 'with the first probe' || local.isInUse()) return
   const other = otherInventory(local.position(), inventory)
   if (other === undefined) return
   const next =
-    command === 'plan' ? await reportOther(session, local, other, inventory) : 'to see the difference: etcd-deploy plan'
+    commandTraits(command).inventory === 'previews'
+      ? await reportOther(session, local, other, inventory)
+      : 'to see the difference: etcd-deploy plan'
   session.emit({ type: 'warning', code: 'inventory-outdated', message: appliedText(other), next: [next] })
 }
 
@@ -126,7 +116,7 @@ async function reportLeftovers(keeper: Keeper, parts: Parts, command: string): P
   const { local, replica } = parts
   if (obstacle !== undefined) return warnOfObstacle(session, obstacle)
   await warnOfOtherInventory(keeper, parts, command)
-  if (isApplying || !frequent.has(command) || local.isInUse()) return
+  if (isApplying || commandTraits(command).sharedState !== 'with the first probe' || local.isInUse()) return
   const position = local.position()
   const lacking = hostsHolding(replica.held, (id) => id !== position.base?.id)
   const next = ['to store it: etcd-deploy up']

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 
 import { DeployError, refusedError, warningOf } from '../../../base/errors.ts'
+import { commandTraits } from '../../../engine/command-traits.ts'
 import type { LockKeeper, Script } from '../../../host/host.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { Session } from '../../../session/session.ts'
@@ -13,9 +14,6 @@ import { meaningOf, spellingOf, writtenInventory, type WrittenInventory } from '
 import { stateChanged } from '../sync/replica.ts'
 import { confirmUndoing, otherInventory } from './other-inventory.ts'
 import { appliedNow, type Parts } from './parts.ts'
-
-/** These bring a cluster back, so no problem of the shared state stops them. Their changes stay local then. */
-const rescues: ReadonlySet<string> = new Set(['recover', 'snapshot restore', 'start'])
 
 /**
  * Stores the state during a run: before each change of a host, and before the locks are released. So whatever a host or a client has got
@@ -58,7 +56,7 @@ export class Keeper implements Sharing, LockKeeper {
   }
 
   get isRescue(): boolean {
-    return rescues.has(this.#command)
+    return commandTraits(this.#command).kind === 'repairs'
   }
 
   /** Notes the state with which the work begins. */
@@ -82,15 +80,16 @@ export class Keeper implements Sharing, LockKeeper {
     if (this.obstacle !== undefined && !this.isRescue) throw this.obstacle
     this.isApplying = true
     // `maintain` works with the applied inventory, not with the local one.
-    if (this.#command.startsWith('maintain')) return
+    if (this.cluster.isMaintained === true) return
     const other = otherInventory(local.position(), this.#inventory)
-    const isMeant = this.#command === 'up' || this.isRescue
+    const isMeant = commandTraits(this.#command).inventory === 'applies' || this.isRescue
     if (other !== undefined && !this.#mayUndo)
       await confirmUndoing(this.session, local, other, this.#inventory, isMeant)
     this.#mayUndo = true
     if (part === 'all') this.#records ??= 'with a change'
     // Only `up` often has nothing to do. An operation must not find out after its snapshot and its questions.
-    if (part === 'all' && this.#command !== 'up') await this.#unlessRescue(() => replica.key())
+    if (part === 'all' && commandTraits(this.#command).inventory !== 'applies')
+      await this.#unlessRescue(() => replica.key())
   }
 
   inventoryEdited(cluster: Cluster): void {
@@ -155,7 +154,8 @@ export class Keeper implements Sharing, LockKeeper {
   async finish(isDone: boolean): Promise<void> {
     const { local, replica } = this.#parts
     // Other commands that change no host have not compared the hosts with all of the inventory.
-    if (isDone && this.#command === 'up' && this.#isInventoryNew()) this.#records = 'always'
+    if (isDone && commandTraits(this.#command).inventory === 'applies' && this.#isInventoryNew())
+      this.#records = 'always'
     const completes = isDone && this.isApplying && this.obstacle === undefined
     const isDue = this.#hasChanged() || (completes && (replica.hasUnstored() || this.#isLacking()))
     if (isDue)

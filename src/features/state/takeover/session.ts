@@ -4,12 +4,11 @@ import { usageError, type ExitCode } from '../../../base/errors.ts'
 import type { Emit } from '../../../engine/events.ts'
 import type { RevealSecret, SecretSource } from '../../../inventory/model.ts'
 import { secretSource } from '../../../inventory/secret-source.ts'
-import { onInterrupt } from '../../../session/interrupt.ts'
+import { openDialog } from '../../../session/dialog.ts'
 import { secretIn } from '../../../session/inventory/answers.ts'
-import { givenFlags, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import { toExitCode } from '../../../session/print-error.ts'
-import { secretReader } from '../../../session/secrets.ts'
-import { createAsk, type AskPerson } from '../../../ui/ask.ts'
+import type { AskPerson } from '../../../ui/ask.ts'
 import { openRenderer } from '../../../ui/renderer.ts'
 import { vaultOf, type Vault } from '../format/vault.ts'
 import { lendPassphrase } from '../run/parts.ts'
@@ -43,12 +42,8 @@ export function withTakeover(
       throw usageError('this command writes the inventory into the current directory, so it takes no -i')
     const usual = (process.env[usualVariable] ?? '') === '' ? 'prompt' : `env:${usualVariable}`
     const source = sourceOf('--passphrase', options.passphrase ?? usual, 'passphrase of the shared state')
-    const interruption = new AbortController()
-    const { signal } = interruption
-    const stopListening = onInterrupt(interruption)
     const renderer = await openRenderer(options.json === true ? 'json' : 'plain', options.verbose)
-    const ask = createAsk({ given: givenFlags(options), signal, aside: renderer.aside })
-    const reveal = secretReader(ask)
+    const { ask, reveal, signal, stopListening } = openDialog(options, { aside: renderer.aside })
     const instead = `set ${usualVariable}, or add --passphrase file:PATH`
     let passphrase: ReturnType<RevealSecret> | undefined
     const read = (): ReturnType<RevealSecret> =>

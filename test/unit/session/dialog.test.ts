@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { givenFlags, type ChangeOptions } from '../../../src/session/options.ts'
+import { givenFlags } from '../../../src/session/dialog.ts'
+import { type ChangeOptions } from '../../../src/session/options.ts'
 
 test.each<[ChangeOptions, string[]]>([
   [{}, []],
