@@ -1,3 +1,5 @@
+import type { Suggesting } from './suggest.ts'
+
 /** The exit codes of all commands. Scripts and CI rely on them. */
 export const exitCode = { done: 0, failed: 1, usage: 2, refused: 3, differs: 4, interrupted: 130 } as const
 export type ExitCode = (typeof exitCode)[keyof typeof exitCode]
@@ -26,7 +28,7 @@ export interface ErrorFacts {
 export type Headline = Pick<ErrorFacts, 'code' | 'message'>
 
 /** An error in the output of `--json`. */
-export interface ErrorJson extends Omit<ErrorFacts, 'cause' | 'next'> {
+export interface ErrorJson extends Omit<ErrorFacts, 'cause' | 'next'>, Suggesting {
   /** Never changes, unlike the message. docs/troubleshooting.md lists all codes. */
   code: string
   next?: string[] | undefined

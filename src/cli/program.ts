@@ -1,5 +1,6 @@
 import { Command } from '@commander-js/extra-typings'
 
+import { suggestFor } from '../base/suggest.ts'
 import { allFeatures } from '../features/all.ts'
 import { examples } from '../session/command-options.ts'
 import { useFeatures } from '../session/feature.ts'
@@ -19,6 +20,7 @@ export function program(version: string, end: (code: number) => void): Command {
       examples(['up inventory.ts', 'status', 'plan --detailed-exitcode', 'snapshot save backup.db']),
     )
 
+  root.hook('preAction', (_, command) => suggestFor(command.getOptionValue('inventory') as string | undefined))
   useFeatures(allFeatures)
   for (const addCommands of allFeatures.flatMap(({ commands }) => commands)) addCommands(root, end)
   addCompletion(root, end)

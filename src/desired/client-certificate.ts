@@ -1,4 +1,5 @@
 import { usageError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Cluster, Subject } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
 import type { Certificate } from '../pki/certificate.ts'
@@ -59,7 +60,7 @@ export function refuseReserved(name: string): void {
   if (name !== ownClient) return
   throw usageError(
     `${ownClient} is the certificate of etcdctl on the hosts: it is not available to clients`,
-    'etcd-deploy rotate-certs --only client renews it on the hosts.',
+    `${suggest`rotate-certs --only client`} renews it on the hosts.`,
   )
 }
 

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import type { Emit } from '../engine/events.ts'
 import { task } from '../engine/task.ts'
 import { DeployError } from '../base/errors.ts'
@@ -256,7 +257,7 @@ export class ClusterPki {
     } catch (error) {
       if (!(error instanceof DeployError)) throw error
       const message = `no certificate is issued for ${due.map(({ name }) => name).join(', ')}: ${error.message}`
-      emit({ type: 'warning', message, next: [...error.next, 'then issue it: etcd-deploy up'] })
+      emit({ type: 'warning', message, next: [...error.next, `then issue it: ${suggest`up`}`] })
       return true
     }
   }

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import type { DesiredMember } from './state.ts'
 import type { ObservedProcess } from '../observe/state.ts'
 
@@ -44,7 +45,7 @@ export function describeDifferences(running: ObservedProcess, member: DesiredMem
       if (name === 'DEPLOYED_TOKEN_KEY')
         return name in member.environment
           ? 'it does not use the present key for login tokens'
-          : 'it loses the key for login tokens, but authentication stays as it is (etcd-deploy auth disable turns it off)'
+          : `it loses the key for login tokens, but authentication stays as it is (${suggest`auth disable`} turns it off)`
       const [now, desired] = [running.environment[name], member.environment[name]]
       if (now === undefined) return `it runs without ${name}=${desired}`
       return desired === undefined

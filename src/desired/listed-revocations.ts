@@ -1,4 +1,5 @@
 import { refusedError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { ownClient } from '../inventory/rules.ts'
 import { canonicalSerial } from '../pki/certificate.ts'
@@ -18,7 +19,7 @@ export function listedRevocations({ tls }: Cluster, store: PkiStore | undefined)
   if (used !== undefined)
     throw refusedError({
       message: `tls.revoked contains ${used.serial}, the present ${used.kind} certificate of ${used.name}`,
-      next: 'remove it from the list, replace the certificate with etcd-deploy rotate-certs, and add it again',
+      next: `remove it from the list, replace the certificate with ${suggest`rotate-certs`}, and add it again`,
     })
   return missing.map((serial) => ({ serial, revokedAt: new Date().toISOString(), reason: 'unspecified' }))
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { endpointsOn } from '../observe/configured-endpoints.ts'
@@ -20,7 +21,7 @@ export function openLocalhostProblems(cluster: Cluster, observed: ObservedState)
     return [
       warningOn(node.name, {
         message: 'its address is localhost, but the member listens on all addresses, so other machines can connect',
-        next: `set ${keys} of the node to '127.0.0.1', or to '0.0.0.0' to keep that; then run: etcd-deploy up`,
+        next: `set ${keys} of the node to '127.0.0.1', or to '0.0.0.0' to keep that; then run: ${suggest`up`}`,
       }),
     ]
   })

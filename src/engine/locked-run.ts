@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { combineErrors, DeployError, DeployErrors } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { apply } from './apply.ts'
 import type { Emit } from './events.ts'
 import type { Locks } from './locks.ts'
@@ -232,6 +233,6 @@ function notReached(stage: string): DeployError {
     message: `stage not reached: ${stage}`,
     tried: 'wait for a healthy member that accepts the change',
     answered: 'no healthy member has accepted it',
-    next: ['find the cause and fix it: etcd-deploy status', 'run the same command again to resume'],
+    next: [`find the cause and fix it: ${suggest`status`}`, 'run the same command again to resume'],
   })
 }

@@ -15,7 +15,7 @@ export interface OperationTraits {
   /** What `--abort` does, if it does more than to cancel an operation that has changed nothing. */
   abortDoes?: string
   /** The only other way out of an operation that has no `--abort`. */
-  insteadOfAbort?: string
+  insteadOfAbort?: () => string
 }
 
 let declared: ReadonlyMap<string, OperationTraits> | undefined

@@ -1,3 +1,5 @@
+import { storedSuggestion, suggest } from '../base/suggest.ts'
+
 /**
  * The record of an operation with several stages, from before the first change until after the last. It holds no progress: the current
  * stage is always read from the hosts and from etcd.
@@ -7,7 +9,7 @@ export interface OperationRecord {
   name: string
   /** The arguments, and facts that the operation replaces, such as old addresses. */
   args: Readonly<Record<string, unknown>>
-  /** The command that resumes and finishes the operation. */
+  /** The command that resumes and finishes the operation, as its first run has printed it. Print it with `finishCommand`. */
   finish: string
   since: string
   controller: string
@@ -19,6 +21,11 @@ export interface OperationRecord {
   onHosts?: true
   /** Only hosts had this record, and no user has typed its arguments again. The controller keeps it at most inside another record. */
   claimed?: true
+}
+
+/** Returns the command that finishes the operation, with the inventory of this run. It is empty if the record cannot be read. */
+export function finishCommand({ finish }: Pick<OperationRecord, 'finish'>): string {
+  return finish === '' ? '' : suggest`${storedSuggestion(finish)}`
 }
 
 /** The controller's copy of the operation record. */

@@ -2,6 +2,7 @@ import { lstat, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { cosmiconfig } from 'cosmiconfig'
 import { exitCode, usageError, DeployError } from '../base/errors.ts'
+import { suggestAsIs } from '../base/suggest.ts'
 import { loadJson } from './load-json.ts'
 import { loadModule } from './load-module.ts'
 import type { Cluster } from './model.ts'
@@ -89,7 +90,7 @@ async function find(cwd: string): Promise<Loaded> {
   throw new DeployError({
     message: `no inventory in ${resolve(cwd)} or any directory above it`,
     tried: `looked for ${names.join(', ')}`,
-    next: ['name it: etcd-deploy up path/to/inventory.ts', 'or create one: etcd-deploy init'],
+    next: [`name it: ${suggestAsIs`up path/to/inventory.ts`}`, `or create one: ${suggestAsIs`init`}`],
     exitCode: exitCode.usage,
   })
 }
@@ -151,7 +152,7 @@ function* upwards(folder: string): Generator<string> {
 function fileProblem(file: string, error: unknown): DeployError {
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   if (code === 'ENOENT')
-    return usageError(`there is no file ${file}`, 'correct the path, or create an inventory: etcd-deploy init')
+    return usageError(`there is no file ${file}`, `correct the path, or create an inventory: ${suggestAsIs`init`}`)
   return usageError(`${file} cannot be read (${error instanceof Error ? error.message : String(error)})`)
 }
 

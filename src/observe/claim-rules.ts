@@ -1,5 +1,6 @@
 import type { ZodType } from 'zod'
 
+import type { Suggestion } from '../base/suggest.ts'
 import type { OperationRecord } from '../engine/operation.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { Values } from './parse/values.ts'
@@ -12,7 +13,7 @@ export interface ClaimRules<Args = OperationRecord['args']> {
   /** Keys that the schema lacks are dropped. It must accept its own result, as a suspended claim is written back to the hosts. */
   args(is: Values, cluster: Cluster): ZodType<Args>
   /** The words after `etcd-deploy` that repeat the arguments. */
-  command(args: Args): string
+  command(args: Args): Suggestion
 }
 
 /** Infers the arguments of `command` from the schema. `is` has the parts of zod, which `--help` must not load. */

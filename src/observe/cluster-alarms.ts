@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import type { Alarm } from '../etcd/etcdctl-output.ts'
 import { sudoEtcdctl } from '../etcd/service/sudo-etcdctl.ts'
 import type { Cluster } from '../inventory/model.ts'
@@ -14,7 +15,7 @@ export function alarmStatus(kind: AlarmStatus['kind'], cluster: Cluster): AlarmS
     return {
       kind,
       message: 'its database has reached the quota: the cluster takes no writes until the alarm is disarmed',
-      next: ['free space and clear the alarm: etcd-deploy space --reclaim'],
+      next: [`free space and clear the alarm: ${suggest`space --reclaim`}`],
     }
   }
   if (kind === 'CORRUPT') {
@@ -59,8 +60,8 @@ function alarmOfAll(kind: AlarmStatus['kind'], cluster: Cluster): AlarmStatus {
 /** The member in the alarm may be the wrong one: the periodic check of a damaged leader blames a follower. */
 function repairSteps(cluster: Cluster): string[] {
   return [
-    'find the member that differs: etcd-deploy status --deep',
-    'replace it, which also clears the alarm: etcd-deploy member replace NODE',
+    `find the member that differs: ${suggest`status --deep`}`,
+    `replace it, which also clears the alarm: ${suggest`member replace NODE`}`,
     `only if all members have the same data, on one host: ${sudoEtcdctl(cluster)} alarm disarm`,
   ]
 }

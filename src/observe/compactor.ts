@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { hostOf } from '../engine/observe.ts'
 import { shellFile } from '../base/shell-file.ts'
 import { runScript } from '../engine/run-script.ts'
@@ -33,7 +34,8 @@ export function compactsItself(environment: Readonly<Record<string, string>> | u
   return /[1-9]/.test(environment?.['ETCD_AUTO_COMPACTION_RETENTION'] ?? '')
 }
 
-export const retentionAdvice =
-  "set 'auto-compaction-retention': '1h' in the settings of the inventory, then run etcd-deploy up"
+export function retentionAdvice(): string {
+  return `set 'auto-compaction-retention': '1h' in the settings of the inventory, then run ${suggest`up`}`
+}
 
 const findKey = shellFile(import.meta.url, './probe/find-key.sh')

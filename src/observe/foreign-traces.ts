@@ -1,3 +1,4 @@
+import { suggestAsIs } from '../base/suggest.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
@@ -18,7 +19,7 @@ export function checkForeignTraces(cluster: Cluster, name: NodeName, host: Reach
       tried: `read ${at.formed}`,
       next: [
         'use another host, or another service name and other paths in the inventory',
-        'to free the host: etcd-deploy member remove NODE, with the inventory of that cluster',
+        `to free the host: ${suggestAsIs`member remove NODE`}, with the inventory of that cluster`,
       ],
     })
   }
@@ -56,4 +57,4 @@ function renamedService(cluster: Cluster, host: NodeName, on: ReachedHost): Prob
 }
 
 /** Advice for users who want to keep such a cluster. */
-export const takeOver = 'to keep the cluster that runs there, and manage it with etcd-deploy: etcd-deploy adopt ADDRESS'
+export const takeOver = `to keep the cluster that runs there, and manage it with etcd-deploy: ${suggestAsIs`adopt ADDRESS`}`

@@ -1,4 +1,5 @@
 import { DeployError, exitCode, refusedError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { MemberEntry } from '../etcd/etcdctl-output.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
@@ -55,7 +56,7 @@ export function namesakes(name: string, members: readonly MemberEntry[]): Deploy
     answered: listed(members),
     // `status` numbers these lines. Each begins with "if", so that they do not look like steps that remove both members.
     next: members.map(
-      ({ id, peerUrls }) => `if the one at ${peerUrls.join(', ')} is dead: etcd-deploy member remove ${id}`,
+      ({ id, peerUrls }) => `if the one at ${peerUrls.join(', ')} is dead: ${suggest`member remove ${id}`}`,
     ),
   })
 }
@@ -122,7 +123,7 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], o
     message: `the name ${name} and the address ${peer.address} belong to two members`,
     next: [
       `correct the address of ${name}: etcd has it at ${hostOf(url)}`,
-      'then, to remove one of the two members: etcd-deploy member remove ID',
+      `then, to remove one of the two members: ${suggest`member remove ID`}`,
     ],
   })
 }
@@ -133,9 +134,9 @@ function copied({ service }: Cluster, name: NodeName, owner: NodeName) {
     code: 'data-copied',
     message: `${name} has a copy of ${owner}'s data, and runs as that member`,
     next: [
-      `etcd-deploy exec --sudo --on ${name} -- systemctl stop ${service.name}`,
-      `etcd-deploy exec --sudo --on ${owner} -- systemctl restart ${service.name}`,
-      `etcd-deploy member replace ${name}`,
+      suggest`exec --sudo --on ${name} -- systemctl stop ${service.name}`,
+      suggest`exec --sudo --on ${owner} -- systemctl restart ${service.name}`,
+      suggest`member replace ${name}`,
     ],
   }
 }

@@ -1,5 +1,6 @@
 import type { KeyObject } from 'node:crypto'
 import { usageError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { KeyPair } from './ca.ts'
 import { matchesKey, type Certificate } from './certificate.ts'
 import { keyPem, signingAlgorithm } from './keys.ts'
@@ -35,7 +36,7 @@ function problem(certificate: Certificate, now: Date): CaProblem | undefined {
   const purpose = wrongPurpose(certificate, ['serverAuth', 'clientAuth'])
   if (purpose !== undefined) return { is: purpose }
   if (notAfter <= now) {
-    const next = 'let etcd-deploy up create a CA, or etcd-deploy rotate-certs --ca if the cluster is running'
+    const next = `let ${suggest`up`} create a CA, or ${suggest`rotate-certs --ca`} if the cluster is running`
     return { is: `expired on ${notAfter.toISOString()}`, next }
   }
   if (notBefore > now) return { is: `is not valid before ${notBefore.toISOString()}: check the clock` }

@@ -1,6 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import type { Name } from '@peculiar/x509'
 import { DeployError, refusedError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Subject } from '../inventory/model.ts'
 import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
@@ -62,7 +63,7 @@ function refuseRejected(leaf: Certificate, ca: Certificate): void {
   throw refusedError({
     message: `members would reject the new certificate "${leaf.subject}"`,
     answered: rejections.map(({ reason }) => reason).join('\n'),
-    next: 'change its names, or replace the CA: etcd-deploy rotate-certs --ca',
+    next: `change its names, or replace the CA: ${suggest`rotate-certs --ca`}`,
   })
 }
 
@@ -82,7 +83,7 @@ function validity(ca: KeyPair, request: LeafRequest): { notBefore: Date; notAfte
   if (end.getTime() <= Math.max(notBefore.getTime(), Date.now())) {
     throw new DeployError({
       message: `the CA "${ca.certificate.subject}" expired on ${end.toISOString()}: it can no longer sign certificates`,
-      next: 'replace the CA: etcd-deploy rotate-certs --ca',
+      next: `replace the CA: ${suggest`rotate-certs --ca`}`,
     })
   }
   const clamped = asked > end

@@ -1,4 +1,5 @@
 import { DeployError, exitCode, refusedError, usageError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { authorityFor, hasPeerCa, hasSamePlace, makePeerCa, ownCaTitle } from './authorities.ts'
 import { backdated } from './backdated.ts'
 import { closedCaFiles, type CaKeys } from './ca-key.ts'
@@ -67,7 +68,7 @@ export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): P
       message: `${keys.folder} has another CA with the subject "${subject}"`,
       answered:
         'a verifier cannot distinguish two CAs with the same subject; a renewed one must keep its key and the bytes of its name',
-      next: 'import a CA with another subject, or let etcd-deploy rotate-certs --ca create one',
+      next: `import a CA with another subject, or let ${suggest`rotate-certs --ca`} create one`,
       exitCode: exitCode.usage,
     })
   }
@@ -115,13 +116,13 @@ function fitting({ state, authorities }: Contents, next: number, { from }: NextC
   if ((state.importedTarget === next) === (from === 'imported')) return next
   throw refusedError({
     message: `a rotation to the CA "${authorityFor(authorities, next)?.certificate.subject}" is in progress`,
-    next: 'finish it with etcd-deploy rotate-certs --ca --continue, or roll it back with rotate-certs --ca --abort',
+    next: `finish it with ${suggest`rotate-certs --ca --continue`}, or roll it back with ${suggest`rotate-certs --ca --abort`}`,
   })
 }
 
 function nothingImported(folder: string): DeployError {
   return usageError(
     `${folder} has no imported CA to rotate to`,
-    'import one first: etcd-deploy certs import-ca --cert FILE --key FILE',
+    `import one first: ${suggest`certs import-ca --cert FILE --key FILE`}`,
   )
 }

@@ -1,4 +1,5 @@
 import { DeployError, refusedError, usageError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { authorityFor, kindsOf, leafKinds } from './authorities.ts'
 import { openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
 import type { KeyPair } from './ca.ts'
@@ -419,7 +420,7 @@ export class PkiStore {
     if (hasNoKey === true)
       throw refusedError({
         message: `no certificate can be issued: the key of the CA "${certificate.subject}" is lost`,
-        next: 'replace the CA without downtime: etcd-deploy rotate-certs --ca',
+        next: `replace the CA without downtime: ${suggest`rotate-certs --ca`}`,
       })
     const key = await openCaKey(this.#keys(), ca)
     if (matchesKey(certificate, key)) return { certificate, key }

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { clusterTokenOn } from '../observe/cluster-token.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
@@ -115,8 +116,8 @@ function noMemberYet(name: NodeName): Problem[] {
     message: 'this node is no member yet, and only a cluster with quorum can add one',
     tried: 'compare the inventory with the members in pki/',
     next: [
-      `if the members are only stopped: start them with etcd-deploy start --on NODES, then etcd-deploy member add ${name}`,
-      'if too many of them are lost: etcd-deploy recover forms a new cluster, also on this host',
+      `if the members are only stopped: start them with ${suggest`start --on NODES`}, then ${suggest`member add ${name}`}`,
+      `if too many of them are lost: ${suggest`recover`} forms a new cluster, also on this host`,
     ],
   })
 }

@@ -1,4 +1,5 @@
 import { DeployError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { Rejection } from '../pki/verify-leaf.ts'
 
@@ -9,7 +10,7 @@ export function flawProblems(flaws: readonly Rejection[]): Problem[] {
     message: 'a newer release of etcd, or a client, may reject the certificates of this cluster',
     next: [
       ...new Set(flaws.map(({ reason }) => reason.replace(/^it /, 'a certificate '))),
-      'before an upgrade, replace them with etcd-deploy rotate-certs, or their CA with etcd-deploy rotate-certs --ca',
+      `before an upgrade, replace them with ${suggest`rotate-certs`}, or their CA with ${suggest`rotate-certs --ca`}`,
     ],
   })
   return [{ error, warning: true }]

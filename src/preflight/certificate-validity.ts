@@ -1,4 +1,5 @@
 import { DeployError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { asWarnings, refusal, errorOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { isDue } from '../pki/reissue.ts'
@@ -18,7 +19,7 @@ export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined,
   if (notAfter > now) return []
   const error = new DeployError({
     message: `the CA "${subject}" expired on ${notAfter.toISOString()}: members refuse every new connection`,
-    next: 'replace the CA: etcd-deploy rotate-certs --ca',
+    next: `replace the CA: ${suggest`rotate-certs --ca`}`,
   })
   return [{ error }]
 }
@@ -82,7 +83,7 @@ export function checkRevoked(cluster: Cluster, store: PkiStore | undefined, on?:
   return refusal({
     code: 'certificates-revoked',
     message: `members have revoked certificates, so the other members refuse their connections: ${[...which].join(', ')}`,
-    next: 'etcd-deploy rotate-certs',
+    next: suggest`rotate-certs`,
   })
 }
 
@@ -102,7 +103,7 @@ function due(cluster: Cluster, store: PkiStore, observed: ObservedState): Proble
   const error = new DeployError({
     code: 'certificates-expiring',
     message: `certificates expire soon, the first on ${end}: ${which}`,
-    next: 'etcd-deploy rotate-certs',
+    next: suggest`rotate-certs`,
   })
   return [{ error, warning: true }]
 }

@@ -1,3 +1,4 @@
+import { suggest, words } from '../base/suggest.ts'
 import type { Endpoints, Node } from '../inventory/model.ts'
 import { sameEndpoints, wished, type Wish } from '../inventory/move.ts'
 
@@ -14,9 +15,9 @@ export function changeIpLine(node: Node, [before, after]: [URL, URL], stands: En
     ...(hasNewAddress ? { [isWhole ? 'address' : 'peer']: peer.address } : {}),
     ...(before.port === after.port ? {} : { peerPort: peer.port }),
   }
-  if (stands !== undefined && !leadsTo(node, wish, stands)) return 'etcd-deploy change-ip'
-  const address = hasNewAddress ? `${isWhole ? '' : ' --peer'} ${peer.address}` : ''
-  return `etcd-deploy change-ip ${name}${address}${wish.peerPort === undefined ? '' : ` --peer-port ${peer.port}`}`
+  if (stands !== undefined && !leadsTo(node, wish, stands)) return suggest`change-ip`
+  const address = hasNewAddress && words`${!isWhole && '--peer'} ${peer.address}`
+  return suggest`change-ip ${name} ${address} ${wish.peerPort !== undefined && words`--peer-port ${peer.port}`}`
 }
 
 function leadsTo(node: Node, wish: Wish, from: Endpoints): boolean {

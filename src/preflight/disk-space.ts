@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { errorOn, warningOn, type Problem } from '../engine/problem.ts'
 import { areInstalled } from '../desired/installed-binaries.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
@@ -68,9 +69,7 @@ function copiesToDelete(host: string, path: string, { dataEntries }: ReachedHost
   const copies = dataEntries.filter((entry) => /^member\.[\w.-]+$/.test(entry)).map((entry) => `${path}/${entry}`)
   return copies.length === 0
     ? []
-    : [
-        `delete the data that earlier replacements have kept: etcd-deploy exec --sudo --on ${host} -- rm -r ${copies.join(' ')}`,
-      ]
+    : [`delete the data that earlier replacements have kept: ${suggest`exec --sudo --on ${host} -- rm -r ${copies}`}`]
 }
 
 export const networkFileSystems = new Set(['nfs', 'nfs4', 'cifs', 'smb2', 'fuseblk', 'ceph', 'gluster'])

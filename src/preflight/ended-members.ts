@@ -1,4 +1,5 @@
 import { DeployError, type ErrorFacts } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { isSamePlace, type EndedMember } from '../pki/state.ts'
@@ -47,7 +48,7 @@ export function endedWarning(cluster: Cluster, member: EndedMember, state: Activ
     message: `${place} ${state}: it was a member of the cluster that ended on ${closedAt.slice(0, 10)}, and accepts writes from clients that use its address`,
     next: [
       `on that host, as root: ${disableOwn(cluster)}`,
-      `if the host no longer exists: etcd-deploy member remove ${peer.address}`,
+      `if the host no longer exists: ${suggest`member remove ${peer.address}`}`,
     ],
   })
 }
@@ -55,14 +56,14 @@ export function endedWarning(cluster: Cluster, member: EndedMember, state: Activ
 function goneWarning({ nodes }: Cluster, member: EndedMember, place: string, state: Activity): EndedMemberWarning {
   const { name, peer, closedAt } = member
   const isNameReused = nodes.some((node) => node.name === name && !isSamePlace(node, member))
-  const remove = `etcd-deploy member remove ${isNameReused ? peer.address : name}`
+  const remove = suggest`member remove ${isNameReused ? peer.address : name}`
   const old = `the cluster that was replaced on ${closedAt.slice(0, 10)}`
   if (state === 'may still run')
     return new EndedMemberWarning(member, {
       message: `${place} is gone, but may come back with the data of ${old}`,
       next: [
         `as soon as it answers: ${remove}`,
-        `if the host no longer exists: etcd-deploy member remove ${peer.address}`,
+        `if the host no longer exists: ${suggest`member remove ${peer.address}`}`,
       ],
     })
   const danger =
@@ -85,9 +86,9 @@ export function checkEndedMembers(observed: ObservedState, store: PkiStore | und
       tried: 'compare the cluster IDs recorded on the host and in pki/',
       next: [
         ended.members?.some(({ name, gone }) => name === host && gone === true) === true
-          ? `stop that member and rename its data: etcd-deploy member remove ${host}`
-          : `end that member, with an inventory that has only ${host}: etcd-deploy down`,
-        `then let the host join the present cluster: etcd-deploy member add ${host}`,
+          ? `stop that member and rename its data: ${suggest`member remove ${host}`}`
+          : `end that member, with an inventory that has only ${host}: ${suggest`down`}`,
+        `then let the host join the present cluster: ${suggest`member add ${host}`}`,
       ],
     })
   })

@@ -1,4 +1,5 @@
 import { exitCode, type ErrorFacts } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { errorOn, type Problem } from '../engine/problem.ts'
 import { logsInByCertificate } from '../etcd/login/layout.ts'
 import type { Cluster, SecretSource } from '../inventory/model.ts'
@@ -58,7 +59,7 @@ function undeclared(cluster: Cluster, isFound: boolean): ErrorFacts {
     return {
       code,
       message: "etcd's auth is on, and the host has no certificate with the common name root",
-      next: ['if the key of the CA is on a host, let etcd-deploy adopt --convert issue one', `or ${add}`],
+      next: [`if the key of the CA is on a host, let ${suggest`adopt --convert`} issue one`, `or ${add}`],
     }
   if (logsInByCertificate(cluster))
     return {

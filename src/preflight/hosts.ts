@@ -1,3 +1,4 @@
+import { suggest, words } from '../base/suggest.ts'
 import { asWarnings, concerns, warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import { authProblems } from './etcd-auth.ts'
@@ -59,7 +60,7 @@ export function preflight(
 function leavingOut(cluster: Cluster, observed: ObservedState, command: Purpose['command']): string[] {
   const others = reachedHosts(observed).map(([host]) => host)
   return command !== undefined && hasQuorum(cluster, observed)
-    ? [`to leave this host out for now: etcd-deploy ${command} --on ${others.join(',')}`]
+    ? [`to leave this host out for now: ${suggest`${command.split(' ')} --on ${others.join(',')}`}`]
     : []
 }
 
@@ -96,12 +97,13 @@ function formerConfigProblems(cluster: Cluster, observed: ObservedState): Proble
     const { tlsDir, adminDir } = layoutOf({ ...cluster, paths: { ...cluster.paths, config } })
     const hosts = same.map(({ host }) => host)
     // The path is the word of these hosts, so no other host may get the command.
-    const on = hosts.length === cluster.nodes.length ? '' : `--on ${hosts.join(',')} `
+    const on = hosts.length !== cluster.nodes.length && words`--on ${hosts.join(',')}`
+    const script = `grep -qsF ${tlsDir}/ /proc/[0-9]*/environ || rm -r ${tlsDir} ${adminDir}`
     return warningOn(hosts.join(', '), {
       message: `the inventory sets paths.config to ${cluster.paths.config}; the private keys in ${tlsDir} and ${adminDir} stay there`,
       next: [
         'after up, delete them; this command keeps them while a member still uses them:',
-        `  etcd-deploy exec --sudo ${on}-- sh -c 'grep -qsF ${tlsDir}/ /proc/[0-9]*/environ || rm -r ${tlsDir} ${adminDir}'`,
+        `  ${suggest`exec --sudo ${on} -- sh -c ${script}`}`,
       ],
     })
   })

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import { HostSilent } from '../base/errors.ts'
 import { quorumOf } from '../etcd/quorum.ts'
@@ -23,12 +24,12 @@ export function waysWithout(cluster: Cluster, name: NodeName, observed: Observed
   const lost = lostHosts(cluster, observed)
   if (lost.length === cluster.nodes.length)
     return [
-      'if the hosts have new addresses: etcd-deploy change-ip --map OLD=NEW,…',
-      `if all hosts are permanently lost: enter new ones in the inventory, then etcd-deploy recover --gone ${lost.join(',')} --from SNAPSHOT`,
+      `if the hosts have new addresses: ${suggest`change-ip --map OLD=NEW,…`}`,
+      `if all hosts are permanently lost: enter new ones in the inventory, then ${suggest`recover --gone ${lost.join(',')} --from SNAPSHOT`}`,
     ]
   if (isQuorumLost(cluster, lost, observed)) return [recoverAdvice(lost)]
   return [
-    `if the host is permanently lost: etcd-deploy member replace ${name} --with ADDRESS, or etcd-deploy member remove ${name}`,
+    `if the host is permanently lost: ${suggest`member replace ${name} --with ADDRESS`}, or ${suggest`member remove ${name}`}`,
   ]
 }
 

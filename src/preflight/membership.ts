@@ -1,4 +1,5 @@
 import type { Headline } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { refuseStep } from '../etcd/releases/upgrade-rules.ts'
 import { formerPeerUrl, peerUrl } from '../etcd/urls.ts'
@@ -83,7 +84,7 @@ export function versionProblems(cluster: Cluster, observed: ObservedState, { mix
     const version = on.etcd?.status?.version ?? pushed
     if (version === undefined || version === cluster.version) return []
     const next = refuseStep(version, cluster.version)?.next ?? [
-      `to run ${cluster.version}, one member at a time: etcd-deploy upgrade ${cluster.version}`,
+      `to run ${cluster.version}, one member at a time: ${suggest`upgrade ${cluster.version}`}`,
       `to keep ${version}: set version: '${version}' in the inventory`,
     ]
     return refused(
@@ -111,7 +112,7 @@ function unlisted(cluster: Cluster, observed: ObservedState): Problem[] {
     return refused(
       name,
       { code: 'member-not-in-inventory', message: `etcd has a member ${name} that the inventory does not have` },
-      [...advice, `or, if the member is no longer needed: etcd-deploy member remove ${name}`],
+      [...advice, `or, if the member is no longer needed: ${suggest`member remove ${name}`}`],
     )
   })
 }
@@ -128,7 +129,7 @@ function memberProblems(cluster: Cluster, observed: ObservedState, { joins, leav
         return refused(
           node.name,
           { code: 'not-a-member', message: `${node.name} is in the inventory, but not a member of the cluster` },
-          [`etcd-deploy member add ${node.name}`],
+          [suggest`member add ${node.name}`],
         )
       }
       const found = differs(cluster, node, member, observed)
@@ -151,7 +152,7 @@ function differs(cluster: Cluster, node: Node, member: MemberEntry, observed: Ob
   const isRenamed = on !== undefined && memberNameOn(cluster, on) === node.name
   return refused(node.name, { message }, [
     isRenamed
-      ? `restart it, so that it publishes its name again: etcd-deploy exec --sudo --on ${node.name} -- systemctl restart ${cluster.service.name}`
+      ? `restart it, so that it publishes its name again: ${suggest`exec --sudo --on ${node.name} -- systemctl restart ${cluster.service.name}`}`
       : `rename it to ${member.name} in the inventory`,
   ])
 }
@@ -170,7 +171,7 @@ function moved(cluster: Cluster, node: Node, now: string, observed: ObservedStat
   if (before.protocol !== after.protocol) {
     const next =
       after.protocol === 'https:'
-        ? 'etcd-deploy tls enable'
+        ? suggest`tls enable`
         : 'TLS cannot be disabled: data and keys would cross the network unencrypted'
     return refused(name, { code: 'address-differs', message }, [next])
   }
@@ -179,13 +180,13 @@ function moved(cluster: Cluster, node: Node, now: string, observed: ObservedStat
   if (other !== undefined)
     return mistaken(cluster, node, message, [
       `correct the address of ${name}: ${address} is the address of ${other.name || other.id}`,
-      `or, if the hosts have swapped addresses: move one of them to a third address first, with etcd-deploy change-ip`,
+      `or, if the hosts have swapped addresses: move one of them to a third address first, with ${suggest`change-ip`}`,
     ])
   const on = reached(observed, name)
   if (on !== undefined && isVacant(clusterOn(cluster, node), on))
     return mistaken(cluster, node, `${message}, where ${name} has no data`, [
       `correct the address of ${name}`,
-      `or, if the previous host is lost: etcd-deploy member replace ${name}`,
+      `or, if the previous host is lost: ${suggest`member replace ${name}`}`,
     ])
   const command = changeIpLine(node, [before, after], presentEndpoints(cluster, name, observed))
   return mistaken(cluster, node, message, [command, `or, if the inventory is wrong: correct the address of ${name}`], 1)

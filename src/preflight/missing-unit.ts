@@ -1,4 +1,5 @@
 import type { Headline } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
@@ -26,6 +27,6 @@ function problemOn(hosts: readonly NodeName[], headline: Headline, aim: string):
   if (hosts.length === 0) return []
   return refusalOn(hosts.join(', '), {
     ...headline,
-    next: `${aim}: etcd-deploy up --on ${hosts.join(',')}`,
+    next: `${aim}: ${suggest`up --on ${hosts.join(',')}`}`,
   })
 }

@@ -1,11 +1,12 @@
 import { refusedError, type DeployError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 
 /** `narrowed`: the command was given `--on`. */
 export function notFormed(narrowed: boolean): DeployError {
   if (!narrowed)
     return refusedError({
       message: 'there is no cluster yet',
-      next: 'create it: etcd-deploy up',
+      next: `create it: ${suggest`up`}`,
     })
   return refusedError({
     message: '--on cannot limit a bootstrap: all members form the cluster together',

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import type { MemberEntry } from '../etcd/etcdctl-output.ts'
 import type { NodeName } from '../inventory/model.ts'
@@ -15,6 +16,6 @@ export function unfinishedJoin(name: NodeName, { isLearner }: MemberEntry): Prob
       ? `${name} was added, but not promoted: it is still a learner, without a vote`
       : `${name} was added to the cluster, but has never started`,
     tried: "read etcd's list of members",
-    next: [`etcd-deploy member add ${name}`, `or remove it again: etcd-deploy member remove ${name}`],
+    next: [suggest`member add ${name}`, `or remove it again: ${suggest`member remove ${name}`}`],
   })
 }

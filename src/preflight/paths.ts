@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { errorOn, warningOn, refusalOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
@@ -28,7 +29,7 @@ function maskedUnit({ service }: Cluster, name: NodeName, { unit }: ReachedHost)
     warningOn(name, {
       code: 'unit-masked',
       message: `${service.name}.service is masked: up removes the mask and starts the member`,
-      next: `to keep the member stopped, run up for the other nodes only: etcd-deploy up --on NODE,…`,
+      next: `to keep the member stopped, run up for the other nodes only: ${suggest`up --on NODE,…`}`,
     }),
   ]
 }

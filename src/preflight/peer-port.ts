@@ -1,4 +1,5 @@
 import { DeployError, type ErrorFacts } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { peerPortOf, type PeerPort } from '../desired/peer-port.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { Cluster } from '../inventory/model.ts'
@@ -19,15 +20,15 @@ export function openPeerPort(port: PeerPort): ErrorFacts | undefined {
       code,
       message:
         "with tls.mode 'off', roles isolate nothing: the peer port admits everyone, and etcd checks no roles there",
-      next: 'etcd-deploy tls enable',
+      next: suggest`tls enable`,
     }
   if (port.admits === 'clients')
     return {
       code,
       message: 'the peer port admits the certificates of clients, and etcd checks no roles there',
       next: [
-        'if authentication is still off, this includes the change: etcd-deploy auth enable',
-        'otherwise admit only members, without downtime: etcd-deploy tls isolate-peers',
+        `if authentication is still off, this includes the change: ${suggest`auth enable`}`,
+        `otherwise admit only members, without downtime: ${suggest`tls isolate-peers`}`,
       ],
     }
   const { clients, unlimited } = port

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
@@ -14,7 +15,7 @@ export function leftProblems(cluster: Cluster, left: readonly Left[], observed: 
     .map(({ node, since }) =>
       warningOn(node.name, {
         message: `removed from the cluster on ${since.slice(0, 10)}, but its host still needs a cleanup: ${toBeFeared}`,
-        next: [`once the host answers: etcd-deploy member remove ${node.name}`, ...byHand(clusterOn(cluster, node))],
+        next: [`once the host answers: ${suggest`member remove ${node.name}`}`, ...byHand(clusterOn(cluster, node))],
       }),
     )
 }

@@ -1,4 +1,5 @@
 import type { Headline } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
@@ -57,7 +58,7 @@ export function checkPkiMatch(cluster: Cluster, observed: ObservedState, store: 
           message: `${store.folder} has an older certificate of the CA "${renewed.subject}" than this host`,
         },
         `the certificate with SHA-256 ${renewed.fingerprint}`,
-        'or import the renewed certificate: etcd-deploy certs import-ca --cert FILE --key FILE',
+        `or import the renewed certificate: ${suggest`certs import-ca --cert FILE --key FILE`}`,
       )
     if (isPast(store, authorities))
       return other(

@@ -1,4 +1,5 @@
 import { exitCode } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { errorOn, refusalOn, warningOn, type Problem } from '../engine/problem.ts'
 import { nearlyFull, quotaOf } from '../etcd/quota.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
@@ -32,7 +33,7 @@ export function quotaProblems(cluster: Cluster, observed: ObservedState): Proble
     const { verdict, isNew, desired, isSet } = first
     const hosts = same.map(({ name }) => name).join(', ')
     const quota = quotaText(desired, isSet)
-    const next = waysToFreeSpace
+    const next = waysToFreeSpace()
     // The message omits the size, which grows during a run: each new text would be another warning.
     if (verdict === 'nearly full')
       return [warningOn(hosts, { message: `the database takes more than 80 % of ${quota}`, next })]
@@ -54,7 +55,7 @@ export function writtenQuotaProblems(cluster: Cluster, observed: ObservedState):
       code: 'quota-too-small',
       message: `the database has ${mebibytes(needed)} MiB, but this member would start with a quota of ${Math.floor(quota / 2 ** 20)} MiB, so the cluster would reject all writes`,
       tried: 'read the files that etcd starts with',
-      next: `start it with the ${setting} of the inventory: etcd-deploy up`,
+      next: `start it with the ${setting} of the inventory: ${suggest`up`}`,
     })
   })
 }
@@ -74,10 +75,12 @@ export function mebibytes(bytes: number): number {
 
 const setting = 'quota-backend-bytes'
 
-const waysToFreeSpace = [
-  `set a larger ${setting} in the inventory's settings (at most 8GiB)`,
-  'or make the database smaller: etcd-deploy space --reclaim',
-]
+function waysToFreeSpace(): string[] {
+  return [
+    `set a larger ${setting} in the inventory's settings (at most 8GiB)`,
+    `or make the database smaller: ${suggest`space --reclaim`}`,
+  ]
+}
 
 function desiredQuota({ settings }: Node): number | undefined {
   return quotaOf(settings[setting])

@@ -1,4 +1,5 @@
 import type { Headline } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import { openLocalhostProblems } from '../desired/open-localhost.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { unitChecksum } from '../etcd/settings/member-env.ts'
@@ -31,17 +32,17 @@ export function memberRemarks(cluster: Cluster, observed: ObservedState, after =
         code: 'proxy-in-environment',
         message: 'the member was started with a proxy in its environment, and may dial its peers through it',
       },
-      `the unit of this etcd-deploy removes the proxy: etcd-deploy up, then etcd-deploy restart --on ${proxied.join(',')}`,
+      `the unit of this etcd-deploy removes the proxy: ${suggest`up`}, then ${suggest`restart --on ${proxied.join(',')}`}`,
     ),
     ...remark(
       previous.map(([host]) => host),
       { code: 'restart-pending', message: 'the member runs with the previous unit until its next restart' },
-      'no action is needed; to restart now: etcd-deploy restart',
+      `no action is needed; to restart now: ${suggest`restart`}`,
     ),
     ...remark(
       fragmented.map(([host]) => host),
       { message: 'more than half of the database is free space, left by deleted keys' },
-      'to return it to the disk: etcd-deploy space --reclaim',
+      `to return it to the disk: ${suggest`space --reclaim`}`,
     ),
     ...v2Warnings(observed),
   ]

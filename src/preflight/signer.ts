@@ -1,4 +1,5 @@
 import { DeployError, type ErrorFacts } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { differsFromSigner } from '../pki/signer/differs.ts'
@@ -17,8 +18,8 @@ export function signerProblems(
     message: `these certificates work, but differ from the inventory: ${outdated.map(labelOf).join(', ')}`,
     next:
       store?.signing.isByHand === true
-        ? 'to replace them: etcd-deploy certs request --out DIR'
-        : 'etcd-deploy up replaces them once all members are healthy',
+        ? `to replace them: ${suggest`certs request --out DIR`}`
+        : `${suggest`up`} replaces them once all members are healthy`,
   }
   const all = [...signerDifferences(store), ...sharedCaWarnings(cluster), ...(outdated.length > 0 ? [waiting] : [])]
   return all.map((facts) => ({ error: new DeployError(facts), warning: true }))
@@ -37,7 +38,7 @@ export function signerDifferences(store: PkiStore | undefined): ErrorFacts[] {
       {
         code: 'signer-differs',
         message: `the cluster uses the CA ${used}, but the inventory names ${named === used ? 'another certificate of this name' : named}`,
-        next: 'move the cluster to the CA of the inventory, without downtime: etcd-deploy rotate-certs --ca',
+        next: `move the cluster to the CA of the inventory, without downtime: ${suggest`rotate-certs --ca`}`,
       },
     ]
   })

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import type { DiskHistograms } from '../etcd/metrics.ts'
 import type { Hardware } from '../observe/disk/hardware.ts'
 import { limitsMs, p99Ms, slowOperations, type DiskOperation } from '../observe/disk/latency.ts'
@@ -34,7 +35,7 @@ function likelyReason(slow: readonly DiskOperation[], { wal, data, isLimited, lo
   if (load > 2 * cpus)
     return [`the host is overloaded (load ${load}, CPUs: ${cpus})`, 'find the busy programs (top), and move them away']
   if (!slow.includes('fsync') && wal.mount === data.mount)
-    return ['large writes or a fragmented database, as fsync is fast', 'look at the database: etcd-deploy space']
+    return ['large writes or a fragmented database, as fsync is fast', `look at the database: ${suggest`space`}`]
   if (mount === '/')
     return ['etcd shares the disk with the system and its logs', `see what else writes (iostat -x 1), or ${moveData}`]
   return slowDevice

@@ -1,4 +1,5 @@
-import { operationText, type OperationRecord } from '../engine/operation.ts'
+import { endOfOptions, storedSuggestion, suggest } from '../base/suggest.ts'
+import { finishCommand, operationText, type OperationRecord } from '../engine/operation.ts'
 import type { Problem } from '../engine/problem.ts'
 import { DeployError, exitCode } from '../base/errors.ts'
 import type { NodeName } from '../inventory/model.ts'
@@ -88,17 +89,17 @@ export function waysOut(operation: OperationRecord, away: readonly NodeName[]): 
 }
 
 function commandsFor({ name, finish, args: { node } }: OperationRecord, away: readonly NodeName[]): string[] {
-  const forward = `finish it: ${finish}`
+  const forward = `finish it: ${finishCommand({ finish })}`
   const { formsNewCluster = false, skipsLostHosts = false, abortDoes, insteadOfAbort } = traitsOf({ name })
   const gone = formsNewCluster ? away.map((host) => `if the host of ${host} is dead, add it to --gone`) : []
-  if (insteadOfAbort !== undefined) return [forward, ...gone, `or ${insteadOfAbort}`]
+  if (insteadOfAbort !== undefined) return [forward, ...gone, `or ${insteadOfAbort()}`]
   const back = abortLine({ name, finish })
   const lost = skipsLostHosts || formsNewCluster ? [] : away.filter((host) => typeof node !== 'string' || host === node)
   return [
     forward,
     ...gone,
     ...(back === undefined ? [] : [`or ${abortDoes ?? 'cancel it, if it has changed nothing yet'}: ${back}`]),
-    ...lost.map((host) => `or, if the host of ${host} is permanently lost: etcd-deploy member remove ${host}`),
+    ...lost.map((host) => `or, if the host of ${host} is permanently lost: ${suggest`member remove ${host}`}`),
   ]
 }
 
@@ -108,6 +109,8 @@ function awayIn(observed: ObservedState | undefined): NodeName[] {
 
 /** The command that cancels an unfinished operation. Returns undefined if there is none, or if the operation is already being cancelled. */
 export function abortLine({ name, finish }: Pick<OperationRecord, 'name' | 'finish'>): string | undefined {
-  if (traitsOf({ name }).insteadOfAbort !== undefined || finish === '' || finish.includes(' --abort')) return undefined
-  return `${finish.replace(/ --continue| -- COMMAND$/, '')} --abort`
+  const args = storedSuggestion(finish)
+  if (traitsOf({ name }).insteadOfAbort !== undefined || finish === '' || args.includes('--abort')) return undefined
+  const own = args.slice(0, endOfOptions(args)).filter((word) => word !== '--continue')
+  return suggest`${own} --abort`
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { placeIn } from '../etcd/urls.ts'
 import { quorumOf } from '../etcd/quorum.ts'
 import type { MemberEntry } from '../etcd/etcdctl-output.ts'
@@ -37,7 +38,7 @@ export function unlistedAdvice(cluster: Cluster, observed: ObservedState, member
   const { name } = member
   if (name === '' || called === name) return [addToNodes(cluster, member)]
   const text = memberText(member)
-  const removal = `if ${text} is dead: etcd-deploy member remove ${called}`
+  const removal = `if ${text} is dead: ${suggest`member remove ${called}`}`
   const isDown = cluster.nodes.some((node) => node.name === name) && !isHealthy(reached(observed, name))
   return isDown
     ? [

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { envValues } from '../etcd/settings/env-file.ts'
 import { neverWritten } from '../etcd/settings/foreign-setting.ts'
@@ -18,7 +19,7 @@ export function writtenProblems(cluster: Cluster, observed: ObservedState): Prob
       refusalOn(host, {
         message: `${path} sets ${what}: ${why}`,
         tried: 'read the files that etcd starts with',
-        next: `etcd-deploy up writes ${path} again`,
+        next: `${suggest`up`} writes ${path} again`,
       }),
     ),
   )

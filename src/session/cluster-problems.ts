@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { concerns, warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { setAsideAt } from '../observe/archived-data.ts'
@@ -103,7 +104,7 @@ function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions,
   return setAsideAt(cluster, observed).map(({ hosts, folders }) =>
     warningOn(hosts.join(', '), {
       message: `the data of an earlier cluster is in ${folders.join(' and ')}; the new cluster starts without it`,
-      next: 'to use this data instead, copy its snap/db, then: etcd-deploy snapshot restore --replace db --skip-hash-check',
+      next: `to use this data instead, copy its snap/db, then: ${suggest`snapshot restore --replace db --skip-hash-check`}`,
     }),
   )
 }

@@ -1,6 +1,7 @@
 import type { Command, CommandUnknownOpts } from '@commander-js/extra-typings'
 
 import { usageError } from '../base/errors.ts'
+import { suggestFor } from '../base/suggest.ts'
 import type { CommonOptions } from './options.ts'
 
 // These functions have no written return types: the compiler derives the types of the options from their flags.
@@ -30,13 +31,16 @@ export function changing(command: Command, lines: readonly string[]) {
     .option('--allow-downtime', allowDowntime)
 }
 
+/** Takes the inventory from an argument, instead of `-i`. */
 export function withFile<T extends CommonOptions>(options: T, file: string | undefined): T {
   if (file === undefined) return options
-  if (options.inventory === undefined) return { ...options, inventory: file }
-  throw usageError(
-    `two inventory files are given: ${file} and ${options.inventory}`,
-    'give only one, as an argument or with -i',
-  )
+  if (options.inventory !== undefined)
+    throw usageError(
+      `two inventory files are given: ${file} and ${options.inventory}`,
+      'give only one, as an argument or with -i',
+    )
+  suggestFor(file)
+  return { ...options, inventory: file }
 }
 
 export const abort = 'cancel the unfinished operation, if it has changed nothing yet'

@@ -1,4 +1,5 @@
 import { DeployError, exitCode, refusedError } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Emit } from '../engine/events.ts'
 import { attempts } from '../host/attempts.ts'
 import type { Connection } from '../host/host.ts'
@@ -165,7 +166,7 @@ function unlessQuiet(ask: AskPerson): Connecting['ask'] & { isQuiet: boolean } {
     refusedError({
       message: 'input is needed, but this command asks no questions while it prints',
       tried: `ask: ${question}`,
-      next: 'answer the question in another command: etcd-deploy status',
+      next: `answer the question in another command: ${suggest`status`}`,
     })
   const asking: Connecting['ask'] & { isQuiet: boolean } = {
     isQuiet: false,

@@ -1,4 +1,5 @@
 import { usageError, type ExitCode } from '../base/errors.ts'
+import { suggest } from '../base/suggest.ts'
 import type { Cluster, RevealSecret } from '../inventory/model.ts'
 import type { PkiStore } from '../pki/store.ts'
 import type { AskPerson } from '../ui/ask.ts'
@@ -57,6 +58,6 @@ export function needStore({ store, cluster }: Pick<LocalSession, 'store' | 'clus
   if (store !== undefined) return store
   throw usageError(
     `${cluster.name} has no certificates yet in ${cluster.pki.dir}`,
-    'create a CA with etcd-deploy up, or import one with etcd-deploy certs import-ca',
+    `create a CA with ${suggest`up`}, or import one with ${suggest`certs import-ca`}`,
   )
 }

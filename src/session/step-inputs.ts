@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import type { EtcdStage } from '../desired/state.ts'
 import { DeployError } from '../base/errors.ts'
 import { observeHosts } from '../observe/hosts.ts'
@@ -53,7 +54,7 @@ export async function withReadableSecrets(
       session.emit({
         type: 'warning',
         message: `${files.withoutSecrets}: ${error.message}`,
-        next: [...error.next, 'then install them: etcd-deploy up'],
+        next: [...error.next, `then install them: ${suggest`up`}`],
       })
     }
   }
@@ -67,7 +68,7 @@ export function withOptionalFiles(stages: readonly EtcdStage[]): EtcdStage[] {
     if (installed.length === 0) return stage
     const steps = stage.steps.filter(({ name }) => installed.some(({ step }) => step === name))
     const what = installed.map((files) => files.what).join(' and ')
-    const optional = { steps, what, next: 'fix the cause, then run: etcd-deploy up' }
+    const optional = { steps, what, next: `fix the cause, then run: ${suggest`up`}` }
     return { ...stage, steps: stage.steps.filter((step) => !steps.includes(step)), optional }
   })
 }

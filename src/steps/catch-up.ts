@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import type { DesiredState, EtcdChange } from '../desired/state.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import { quorumOf } from '../etcd/quorum.ts'
@@ -55,8 +56,8 @@ export function catchUp(cluster: Cluster, node: Node, observed: ObservedState, w
       tried: catchUpName,
       answered: stderr,
       next: [
-        `fix the cause above, then: etcd-deploy start --on ${host}`,
-        `or give it a copy of the data of the others: etcd-deploy member replace ${host}`,
+        `fix the cause above, then: ${suggest`start --on ${host}`}`,
+        `or give it a copy of the data of the others: ${suggest`member replace ${host}`}`,
       ],
     }),
     after: (now) => ({ storedBytes: 0, files: without(now, [databaseFile(own)]) }),

@@ -1,3 +1,4 @@
+import { suggest } from '../base/suggest.ts'
 import { differing, putFiles } from '../desired/file.ts'
 import type { CertificateGroup } from '../desired/certificate-requests.ts'
 import { isUntouched } from '../observe/found/as-found.ts'
@@ -142,11 +143,11 @@ function explain(
     answered: reason || 'no answer',
     next:
       ca === undefined
-        ? 'fix the cause, then issue new certificates: etcd-deploy rotate-certs'
+        ? `fix the cause, then issue new certificates: ${suggest`rotate-certs`}`
         : [
             // First, because it is also correct while the rotation is being rolled back.
-            'fix the cause and continue: etcd-deploy rotate-certs --ca --continue',
-            'or return to the old CA: etcd-deploy rotate-certs --ca --abort',
+            `fix the cause and continue: ${suggest`rotate-certs --ca --continue`}`,
+            `or return to the old CA: ${suggest`rotate-certs --ca --abort`}`,
           ],
   }
 }

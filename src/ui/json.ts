@@ -1,3 +1,4 @@
+import { suggestionsIn, type Suggesting } from '../base/suggest.ts'
 import type { HostEvent, HostLine } from './host-lines.ts'
 import type { ErrorJson } from '../base/errors.ts'
 import type { RunEvent } from '../engine/events.ts'
@@ -6,7 +7,7 @@ import type { Renderer } from './renderer.ts'
 /** Prints a line for each event. `v` increases only with incompatible changes. */
 export type EventLine = Line & RunEvent
 
-export interface Line {
+export interface Line extends Suggesting {
   v: 1
   /** RFC 3339. */
   time: string
@@ -30,7 +31,19 @@ export interface WarningLine extends Line {
 
 export function jsonLine(event: RunEvent | HostEvent, time: Date): string {
   const line: EventLine | HostLine = { v: 1, time: time.toISOString(), ...event }
-  return `${JSON.stringify(line)}\n`
+  return `${jsonText(line)}\n`
+}
+
+/** Writes JSON output. Each object with advice also gets its suggested commands, as lists of arguments. */
+export function jsonText(output: object): string {
+  return JSON.stringify(output, (_, value: unknown) => {
+    if (typeof value !== 'object' || value === null) return value
+    const { type, message, next, finish, abort, undo } = value as Record<string, unknown>
+    // Other messages may quote a host.
+    const advice = [(type === 'note' || type === 'pause') && message, next, finish, abort, undo].flat()
+    const found = advice.flatMap((text) => (typeof text === 'string' ? suggestionsIn(text) : []))
+    return found.length === 0 ? value : { ...value, suggestions: found.map(({ args }) => args) }
+  })
 }
 
 const bytesEveryMs = 100

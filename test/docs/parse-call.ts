@@ -1,4 +1,5 @@
 import type { CommandUnknownOpts, CommanderError } from '@commander-js/extra-typings'
+import { suggestFor } from '../../src/base/suggest.ts'
 import { program } from '../../src/cli/program.ts'
 import { unknownCommand } from '../../src/cli/unknown-command.ts'
 
@@ -15,6 +16,8 @@ export async function misuse(words: readonly string[]): Promise<CommanderError |
   } catch (error) {
     const { exitCode } = error as CommanderError
     return exitCode === 0 ? undefined : (error as CommanderError)
+  } finally {
+    suggestFor(undefined)
   }
 }
 

@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { OperationStep, RunEvent } from '../../src/engine/events.ts'
+import { checkSuggestions } from './check-suggestions.ts'
 import { eventOnLine } from './kill-events.ts'
 import type { Hit } from './moments.ts'
 import { rememberRun } from './recent-runs.ts'
@@ -88,7 +89,10 @@ export function runEtcdDeploy(args: string[], options: RunOptions): Promise<Run>
       recent.ended = { code, signal: ended, seconds }
       const output = { stdout: Buffer.concat(stdout).toString(), stderr: Buffer.concat(stderr).toString() }
       const events = output.stdout.split('\n').flatMap((line) => eventOnLine(line) ?? [])
-      if (!late) return void acted.then(() => resolve({ code, signal: ended, ...output, events, seconds }), reject)
+      if (!late)
+        return void acted
+          .then(() => checkSuggestions(output.stdout))
+          .then(() => resolve({ code, signal: ended, ...output, events, seconds }), reject)
       const last = `${output.stdout}\n${output.stderr}`.trim().split('\n').slice(-20).join('\n')
       reject(new Error(`etcd-deploy ${args.join(' ')} did not end within ${timeoutMs} ms:\n${last}`))
     })

@@ -1,4 +1,5 @@
 import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 
 /** After `unavailable` and `disconnected`, a write may have been applied or not. */
 export type KvReason =
@@ -32,7 +33,7 @@ export class KvError extends DeployError {
   constructor({ reason, compacted, ...facts }: Failure) {
     const message = messages[reason] ?? 'etcd has rejected a request'
     const next =
-      reason === 'no-space' ? 'free space: etcd-deploy space --reclaim' : 'check the cluster: etcd-deploy status'
+      reason === 'no-space' ? `free space: ${suggest`space --reclaim`}` : `check the cluster: ${suggest`status`}`
     super({ ...facts, message, next })
     this.reason = reason
     this.compacted = compacted

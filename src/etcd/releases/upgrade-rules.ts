@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { atLeast, isUnknown, minorSeries, sameSeries } from './versions.ts'
 
 /** Returns why etcd does not support this change, or undefined if it does. `snapshot`: a file that the lower release has saved. */
@@ -9,7 +10,7 @@ export function refuseStep(
   const [before, after] = [minorOf(from), minorOf(to)]
   const between = leastBefore[`3.${before + 2}`]
   const stay = `to keep ${from}: set version: '${from}' in the inventory`
-  const restore = `or restore the snapshot from before the upgrade, without all writes since then: set version: '${to}' in the inventory, then etcd-deploy snapshot restore --replace ${snapshot}`
+  const restore = `or restore the snapshot from before the upgrade, without all writes since then: set version: '${to}' in the inventory, then ${suggest`snapshot restore --replace ${snapshot}`}`
   // Each step so far has needed its own preparation. That of 3.7 waits for `.snap` files, which 3.8 no longer writes.
   if (after !== before && isUnknown(from))
     return {
@@ -24,13 +25,13 @@ export function refuseStep(
   if (after < before - 1)
     return {
       message: `from ${from} to ${to} is more than one minor release, but etcd supports only one at a time`,
-      next: [`first downgrade to a release of 3.${before - 1}: etcd-deploy upgrade RELEASE`, stay],
+      next: [`first downgrade to a release of 3.${before - 1}: ${suggest`upgrade RELEASE`}`, stay],
     }
   if (after > before + 1)
     return {
       message: `from ${from} to ${to} is more than one minor release, but etcd supports only one at a time`,
       next: [
-        `first upgrade to ${between === undefined ? `3.${before + 1}` : `${between} or newer: etcd-deploy upgrade ${between}`}`,
+        `first upgrade to ${between === undefined ? `3.${before + 1}` : `${between} or newer: ${suggest`upgrade ${between}`}`}`,
         stay,
       ],
     }
@@ -38,7 +39,7 @@ export function refuseStep(
   if (least === undefined || atLeast(from, least)) return undefined
   return {
     message: `etcd ${from} has bugs that affect the upgrade to ${minorSeries(to)}; ${least} fixes them`,
-    next: [`first upgrade to ${least} or newer: etcd-deploy upgrade ${least}`, stay],
+    next: [`first upgrade to ${least} or newer: ${suggest`upgrade ${least}`}`, stay],
   }
 }
 

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path/posix'
 
+import { suggest } from '../../base/suggest.ts'
 import { missingDataMessage } from './unit.ts'
 
 export interface Diagnosis {
@@ -42,8 +43,8 @@ interface Entry {
 /** Only the others can give a member its data again. Without quorum, its own data may be the best copy that is left. */
 function replaceIt({ name, canBeReplaced }: FailedMember): string {
   return canBeReplaced
-    ? `let it copy the data of the others: etcd-deploy member replace ${name}`
-    : 'keep its data, as the others have no quorum. If they cannot be repaired, form a new cluster with the data that is left: etcd-deploy recover'
+    ? `let it copy the data of the others: ${suggest`member replace ${name}`}`
+    : `keep its data, as the others have no quorum. If they cannot be repaired, form a new cluster with the data that is left: ${suggest`recover`}`
 }
 
 const table: Entry[] = [
@@ -67,7 +68,7 @@ const table: Entry[] = [
   {
     pattern: /status=217\/USER/,
     reason: 'the user of its service does not exist on the host',
-    next: ({ name }) => `create it: etcd-deploy up --on ${name}`,
+    next: ({ name }) => `create it: ${suggest`up --on ${name}`}`,
   },
   {
     pattern: /Failed (?:to execute|at step EXEC spawning) (\/[\w/.+@-]+): Operation not permitted/,
@@ -84,18 +85,18 @@ const table: Entry[] = [
     pattern: /\\?"([\da-f.:]+)\\?" does not match any of DNSNames/,
     reason: 'a member connects to its peers from an address that its certificate does not name',
     next: (_, [, address]) =>
-      `find the member with the address ${address} (it may be that of a router), add '${address}' to its \`sans\` in the inventory, then: etcd-deploy up`,
+      `find the member with the address ${address} (it may be that of a router), add '${address}' to its \`sans\` in the inventory, then: ${suggest`up`}`,
   },
   {
     pattern: /Failed to locate executable|status=203\/EXEC[^]*No such file or directory/,
     reason: 'etcd is not installed on the host',
-    next: ({ name }) => `install it: etcd-deploy up --on ${name}`,
+    next: ({ name }) => `install it: ${suggest`up --on ${name}`}`,
   },
   {
     pattern: /mlock error/,
     reason: 'etcd may not lock its memory',
     next: ({ name }) =>
-      `write the unit with the limit that memory-mlock needs: etcd-deploy up --on ${name}. If that does not help, the host does not allow it, for example in a container: remove memory-mlock from \`settings\``,
+      `write the unit with the limit that memory-mlock needs: ${suggest`up --on ${name}`}. If that does not help, the host does not allow it, for example in a container: remove memory-mlock from \`settings\``,
   },
   {
     pattern:
@@ -119,27 +120,28 @@ const table: Entry[] = [
   {
     pattern: /found data inconsistency with peers/,
     reason: 'its data differs from that of other members',
-    next: (member) => `compare the members: etcd-deploy status --deep. If the others agree, ${replaceIt(member)}`,
+    next: (member) => `compare the members: ${suggest`status --deep`}. If the others agree, ${replaceIt(member)}`,
   },
   {
     pattern: /has been permanently removed from the cluster/,
     reason: 'etcd has removed this member from the cluster',
-    next: ({ name }) => `if it must be a member again: etcd-deploy member add ${name}`,
+    next: ({ name }) => `if it must be a member again: ${suggest`member add ${name}`}`,
   },
   {
     pattern: /certificate serial .* revoked|serial number .* revoked/i,
     reason: 'the certificate of a member is revoked',
-    next: 'issue new certificates: etcd-deploy rotate-certs',
+    next: () => `issue new certificates: ${suggest`rotate-certs`}`,
   },
   {
     pattern: /is not permitted by any constraint/,
     reason: 'the CA does not allow a name in the certificates of members',
-    next: 'if a change of the CA is in progress, go back: etcd-deploy rotate-certs --ca --abort',
+    next: () => `if a change of the CA is in progress, go back: ${suggest`rotate-certs --ca --abort`}`,
   },
   {
     pattern: /proxyconnect tcp/,
     reason: 'etcd connects to its peers through an HTTP proxy',
-    next: 'etcd-deploy up, then etcd-deploy restart: the new unit removes the proxy for etcd. HTTP_PROXY and HTTPS_PROXY are set in `systemctl show-environment` or in a drop-in of the unit',
+    next: () =>
+      `${suggest`up`}, then ${suggest`restart`}: the new unit removes the proxy for etcd. HTTP_PROXY and HTTPS_PROXY are set in \`systemctl show-environment\` or in a drop-in of the unit`,
   },
   {
     pattern: /address already in use/,
@@ -171,7 +173,7 @@ const table: Entry[] = [
     code: 'permission-denied',
     reason: 'etcd may not read or write one of its files',
     next: (_, [, path]) =>
-      `${path === undefined ? 'find the file in the journal' : `see with namei -l ${path} which directory or file the user of etcd may not use, and change its owner`}; etcd-deploy up corrects the files that it manages`,
+      `${path === undefined ? 'find the file in the journal' : `see with namei -l ${path} which directory or file the user of etcd may not use, and change its owner`}; ${suggest`up`} corrects the files that it manages`,
   },
   {
     pattern:
@@ -184,14 +186,14 @@ const table: Entry[] = [
     pattern: /certificate has expired or is not yet valid|x509: certificate has expired/i,
     code: 'certificate-expired',
     reason: 'a certificate has expired or is not valid yet',
-    next: "compare the hosts' clocks; renew with etcd-deploy rotate-certs",
+    next: () => `compare the hosts' clocks; renew with ${suggest`rotate-certs`}`,
   },
   {
     pattern:
       /x509: certificate (is valid for|signed by unknown authority)|bad certificate|doesn't contain any IP SANs|private key does not match|failed to verify certificate/i,
     code: 'certificate-mismatch',
     reason: 'a certificate does not match: another CA, another key, or an address that it does not contain',
-    next: 'compare the certificates on the hosts with `etcd-deploy plan`; the journal line names the peer',
+    next: () => `compare the certificates on the hosts with ${suggest`plan`}; the journal line names the peer`,
   },
   {
     pattern: /clock difference against peer|the clock difference/i,

@@ -68,8 +68,7 @@ export function isSince(releases: readonly string[], version: string): boolean {
   return releases.some((release) => atLeast(version, release))
 }
 
-const certificates =
-  'etcd-deploy issues and installs the certificates: see `tls`; for a CA that you have: etcd-deploy certs import-ca'
+const certificates = `etcd-deploy issues and installs the certificates: see \`tls\`, and the command \`certs import-ca\` for a CA that you have`
 const revocation = 'etcd-deploy installs the revocation lists from `tls.pki`; to add serial numbers, set `tls.revoked`'
 const tlsMode = 'set `tls.mode` instead'
 const ownTls =

@@ -2,6 +2,7 @@ import { closeSync, existsSync, openSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
 import { usageError, DeployError, exitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { BrokenDatabase } from './bbolt-bytes.ts'
 import { bytesOf } from './file-bytes.ts'
 import { packedFormat, packedStartBytes } from './packed-format.ts'
@@ -41,7 +42,7 @@ export function glanceAt<T>(file: string, work: (open: OpenFile) => T): T {
 
 /** Explains a file without a correct checksum at its end. */
 export function notProven({ path, descriptor }: OpenFile, sizeBytes: number, broken: string): DeployError {
-  return noSnapshot(path, ...(why(path, descriptor, sizeBytes) ?? [broken, another]))
+  return noSnapshot(path, ...(why(path, descriptor, sizeBytes) ?? [broken, another()]))
 }
 
 function explained(path: string, error: unknown): unknown {
@@ -49,7 +50,9 @@ function explained(path: string, error: unknown): unknown {
   return (error as NodeJS.ErrnoException | undefined)?.syscall === undefined ? error : unreadable(path, error)
 }
 
-const another = 'use another snapshot (etcd-deploy snapshot save), or copy this one again from its original location'
+function another(): string {
+  return `use another snapshot (${suggest`snapshot save FILE`}), or copy this one again from its original location`
+}
 const foreign =
   'check that this is the right file: snapshots are written by etcd-deploy snapshot save or etcdctl snapshot save'
 
@@ -73,7 +76,7 @@ function databaseIn(directory: string): string | undefined {
 
 /** Recognises files that are not snapshots by their first bytes. Returns undefined if the file may be a damaged snapshot. */
 function why(path: string, descriptor: number, sizeBytes: number): [message: string, next: string] | undefined {
-  if (sizeBytes === 0) return ['it is empty', another]
+  if (sizeBytes === 0) return ['it is empty', another()]
   const start = bytesOf(descriptor)(0, Math.min(sizeBytes, packedStartBytes))
   const packed = packedFormat(start, path)
   if (packed !== undefined) return [`it is ${packed.is}`, packed.next]
@@ -82,7 +85,7 @@ function why(path: string, descriptor: number, sizeBytes: number): [message: str
   if (sizeBytes % pageBytes !== 0) return undefined
   return [
     'it has no SHA-256 at its end: it is either incomplete or a copy of a member’s own file (member/snap/db), which cannot be verified',
-    `${another}; --skip-hash-check accepts such a copy, at your own risk`,
+    `${another()}; --skip-hash-check accepts such a copy, at your own risk`,
   ]
 }
 

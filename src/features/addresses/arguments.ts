@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 
 import { DeployError, usageError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { addressProblem, canonicalAddress } from '../../inventory/address.ts'
 import type { Cluster, Endpoints, Node, NodeName } from '../../inventory/model.ts'
 import { addressesOf, endpoints, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
@@ -29,7 +30,7 @@ export function wishesOf(asked: AddressArguments, cluster: Cluster, knownEndpoin
   const { node, address, peer, client, peerPort, clientPort } = asked
   if (node === undefined) {
     if ([peer, client, peerPort, clientPort].some((each) => each !== undefined))
-      throw usageError('name the member: etcd-deploy change-ip NODE …')
+      throw usageError(`name the member: ${suggest`change-ip NODE …`}`)
     return []
   }
   const { name } = nodeNamed(cluster, node)
@@ -43,7 +44,7 @@ export function wishesOf(asked: AddressArguments, cluster: Cluster, knownEndpoin
   }
   if (Object.keys(wish).length === 1)
     throw usageError(
-      `name the new address or port of ${name}: etcd-deploy change-ip ${name} ADDRESS, or --peer, --client, --peer-port, --client-port`,
+      `name the new address or port of ${name}: ${suggest`change-ip ${name} ADDRESS`}, or --peer, --client, --peer-port, --client-port`,
     )
   return [wish]
 }

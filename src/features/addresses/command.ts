@@ -1,4 +1,5 @@
 import { DeployError, refusedError, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Problem } from '../../engine/problem.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { refuse } from '../../engine/refuse.ts'
@@ -19,7 +20,6 @@ import { abortLine } from '../../preflight/unfinished.ts'
 import { confirmQuorumImpact, notConfirmed } from '../../session/confirm.ts'
 import { editMoves, isTakenBack, refuseUnsayable, takeMovesBack } from './edit-inventory.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
-import { namedInventory } from '../../session/options.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded, reachedAt } from '../../session/operation/recorded-places.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
@@ -57,7 +57,7 @@ export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
       confirmClaim: async (claim) => {
         const moves = movesRecorded(claim)
         const typed = { wishes: wishesWhileMoving(options, session.cluster, moves), cancels: options.abort === true }
-        const finish = `etcd-deploy change-ip${namedInventory(options)}`
+        const finish = suggest`change-ip`
         return (await unconfirmedMoves(session, moves, typed)) ?? { finish }
       },
       cancellation: {
@@ -79,7 +79,7 @@ async function decide(session: Session, options: ChangeIpOptions, found: Found):
   if (own !== undefined) return planOf(session, options, found, await resumed(session, options, own))
   const moves = askedMoves(options, cluster, observed)
   if (moves.length > 0) {
-    const finish = `etcd-deploy change-ip${namedInventory(options)}`
+    const finish = suggest`change-ip`
     return planOf(session, options, found, beginOperation({ name: operationName, args: { moves }, finish }, suspended))
   }
   const members = withoutNewNodes(session, observed)
@@ -141,8 +141,8 @@ function checkQuorum(cluster: Cluster, observed: ObservedState): Problem[] {
         message: 'all members are configured with the addresses of the inventory, but the cluster has no quorum',
         tried: 'compare the inventory with the settings on the hosts',
         next: [
-          'if members are only stopped: etcd-deploy start',
-          'if both were edited by hand: restore the old addresses in the inventory, then etcd-deploy change-ip --map OLD=NEW,…',
+          `if members are only stopped: ${suggest`start`}`,
+          `if both were edited by hand: restore the old addresses in the inventory, then ${suggest`change-ip --map OLD=NEW,…`}`,
         ],
       }),
     },

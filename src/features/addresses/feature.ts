@@ -1,3 +1,4 @@
+import { words } from '../../base/suggest.ts'
 import type { Feature } from '../../session/feature.ts'
 import { addChangeIp } from './cli.ts'
 import { operationName } from './operation-name.ts'
@@ -11,7 +12,7 @@ export const addresses: Feature = {
       movesHosts: true,
       claim: claimRules(
         (is) => is.object({ moves: is.moves, copy: is.matching(/^member\.before-change-ip-\d{8}T\d{6}Z$/).optional() }),
-        ({ moves }) => `${operationName} ${changeArguments(moves) ?? ''}`.trim(),
+        ({ moves }) => words`change-ip ${changeArguments(moves) ?? []}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedAddressChange,
     },

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, refusal, warningOn, type Problem } from '../../engine/problem.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import type { Move } from '../../inventory/move.ts'
@@ -25,7 +26,7 @@ export function recoveryProblems(cluster: Cluster, moves: readonly Move[], obser
         'the cluster has no quorum, but not because of addresses: the host of every member to move still has the old one',
       tried: 'look for the old addresses on the hosts',
       next: [
-        'if members are only stopped: etcd-deploy start; otherwise, to see what is wrong: etcd-deploy status',
+        `if members are only stopped: ${suggest`start`}; otherwise, to see what is wrong: ${suggest`status`}`,
         'change the addresses once the cluster has quorum',
       ],
     })
@@ -68,7 +69,7 @@ function unreached(node: Node, observed: ObservedState): Problem[] {
         ? `check that ${node.peer.address} is its new address`
         : `if its address is gone too: add ${node.peer.address}=ITS_NEW_ADDRESS to --map`,
       'make it reachable, if necessary at another ssh.host in the inventory, then run the same command again',
-      `if it is lost permanently: delete it from nodes in the inventory, run the command for the others, then etcd-deploy member remove ${node.name}`,
+      `if it is lost permanently: delete it from nodes in the inventory, run the command for the others, then ${suggest`member remove ${node.name}`}`,
     ],
   })
 }

@@ -1,5 +1,5 @@
 import { refusedError } from '../../base/errors.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
 import { turnedRound } from './change-line.ts'
@@ -37,7 +37,7 @@ export function resumeMoves(recorded: OperationRecord, wishes: readonly Wish[]):
     message: `another change of addresses is unfinished: ${moves.map(describe).join(', ')}`,
     tried: `move ${asked.map(({ goal }) => goal).join(', ')}`,
     next: [
-      `finish it first: ${recorded.finish}`,
+      `finish it first: ${finishCommand(recorded)}`,
       recorded.args['copy'] === undefined
         ? `or roll it back: the same command with ${moves.map(turnedRound).map(describe).join(', ')}`
         : 'move the members back once the cluster has quorum',

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { peerUrl } from '../../etcd/urls.ts'
 import type { Node } from '../../inventory/model.ts'
 import { isKnownAtNew, listensAtNew } from './stages.ts'
@@ -74,7 +75,7 @@ function withUpdate(
     throw new DeployError({
       message: 'its member ID is unknown, so its peer URL cannot be changed',
       host: change.host,
-      next: 'to see what is wrong with the member: etcd-deploy status',
+      next: `to see what is wrong with the member: ${suggest`status`}`,
     })
   const { script } = change
   return {

@@ -1,4 +1,5 @@
 import { usageError, type ExitCode } from '../../base/errors.ts'
+import { suggestAsIs } from '../../base/suggest.ts'
 import { toExitCode } from '../../session/print-error.ts'
 import type { ConvertOptions } from './conversion/convert.ts'
 import type { InspectOptions } from './inspect.ts'
@@ -39,7 +40,7 @@ function misuse(
   if (!isChange && addresses.length === 0)
     return usageError(
       'give the address of a host where a member of the cluster runs',
-      'etcd-deploy adopt 10.0.0.1; the other members are found through it',
+      `${suggestAsIs`adopt 10.0.0.1`}; the other members are found through it`,
     )
   return undefined
 }

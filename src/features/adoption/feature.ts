@@ -1,3 +1,4 @@
+import { words } from '../../base/suggest.ts'
 import type { Feature } from '../../session/feature.ts'
 import { addAdopt } from './cli.ts'
 import { claimRules } from '../../observe/claim-rules.ts'
@@ -8,7 +9,7 @@ export const adoption: Feature = {
     adopt: {
       claim: claimRules(
         (is) => is.object({}),
-        () => 'adopt --convert',
+        () => words`adopt --convert`,
       ),
       load: async () => (await import('./recorded.ts')).recordedAdoption,
     },

@@ -1,4 +1,5 @@
 import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
+import { suggest, suggestFor } from '../../base/suggest.ts'
 import type { RunEvent } from '../../engine/events.ts'
 import { examineInventory, refusal } from '../../inventory/resolve.ts'
 import { nameProblem } from '../../inventory/names.ts'
@@ -6,6 +7,7 @@ import { openDialog } from '../../session/dialog.ts'
 import { answersOf, type InitOptions } from '../../session/inventory/answers.ts'
 import { createInventory, newInventoryPath } from '../../session/inventory/create.ts'
 import { toExitCode } from '../../session/print-error.ts'
+import { jsonText } from '../../ui/json.ts'
 import { remarkLine } from '../../ui/text.ts'
 import { offeredState, stateAdvice } from '../../session/inventory/offer-state.ts'
 import { binariesOf, withBinaries } from './inventory/binaries-option.ts'
@@ -36,6 +38,7 @@ export interface InspectOptions extends Pick<
 export function inspect(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const file = await newInventoryPath(options.output)
+    suggestFor(options.output)
     const { ask, reveal, signal, stopListening } = openDialog(options)
     const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${remarkLine(line)}\n`)
     const ssh = await sshOf(addresses, options, file)
@@ -76,7 +79,7 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
     const { differences, obstacles } = compareSurvey(examined.cluster, survey)
     const json = { ...adoptJson(survey, [...obstaclesTo(survey, new Date()), ...obstacles], file, differences), needs }
     const notes = hostNotes(new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : []))))
-    if (options.json === true) process.stdout.write(`${JSON.stringify(json)}\n`)
+    if (options.json === true) process.stdout.write(`${jsonText(json)}\n`)
     else
       for (const line of [
         ...reportLines(survey, json),
@@ -92,11 +95,10 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
 }
 
 function nextLines({ output }: InspectOptions, obstacles: number): string[] {
-  const named = output === undefined ? '' : ` -i ${output}`
-  const convert = `etcd-deploy adopt --convert${named}`
+  const convert = suggest`adopt --convert`
   return [
     `✔ ${output ?? 'inventory.ts'}: written; nothing was changed on the hosts`,
-    `next: etcd-deploy status${named}, then ${obstacles === 0 ? convert : `remove the obstacles above, then ${convert}`}`,
+    `next: ${suggest`status`}, then ${obstacles === 0 ? convert : `remove the obstacles above, then ${convert}`}`,
   ]
 }
 

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { finishLine, progressOnHosts, type RecordedOperation } from '../../session/operation/recorded.ts'
 import { readAdopted } from './adopted.ts'
@@ -17,7 +18,7 @@ export const recordedAdoption = {
         why: `${names} is converted already`,
         next: [
           finishLine(operation),
-          `or return it to its previous tool: etcd-deploy adopt --revert ${names.replaceAll(', ', ',')}`,
+          `or return it to its previous tool: ${suggest`adopt --revert ${names.replaceAll(', ', ',')}`}`,
         ],
       }),
     ),

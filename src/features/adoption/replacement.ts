@@ -1,8 +1,9 @@
 import { refusedError } from '../../base/errors.ts'
+import { suggest, words } from '../../base/suggest.ts'
 import type { Node } from '../../inventory/model.ts'
 import { endpoints, wished } from '../../inventory/move.ts'
 import type { FoundMembers } from './during-adoption.ts'
-import { namedInventory, type CommonOptions } from '../../session/options.ts'
+import type { CommonOptions } from '../../session/options.ts'
 import { askForConsent, type ConsentOptions } from './differences/consent.ts'
 import { accessOption, compareMembers, futurePki, widerSockets } from './differences/differences.ts'
 import { pairsOf } from './survey/found-members.ts'
@@ -23,7 +24,7 @@ export async function confirmReplacement(
     throw refusedError({
       host: node.name,
       message: `${obstacle.message}, so etcd-deploy cannot set ${name} up like it`,
-      next: [`rebuild ${name} with the previous tool, or remove it: etcd-deploy member remove ${name}`, obstacle.next],
+      next: [`rebuild ${name} with the previous tool, or remove it: ${suggest`member remove ${name}`}`, obstacle.next],
     })
   }
   const running = [...etcds.values()]
@@ -35,8 +36,8 @@ export async function confirmReplacement(
   ]
   if (!differences.some(({ access }) => access !== undefined)) return
   emit({ type: 'note', message: `${name} will run as the other members would after their conversion` })
-  const moved = options.with === undefined ? '' : ` --with ${options.with}`
-  const command = `etcd-deploy member replace ${name}${moved}${namedInventory(options)} ${accessOption}`
+  const moved = options.with !== undefined && words`--with ${options.with}`
+  const command = suggest`member replace ${name} ${moved} ${accessOption}`
   await askForConsent(session, differences, options, command)
 }
 

@@ -1,3 +1,4 @@
+import { suggest, suggestAsIs } from '../../base/suggest.ts'
 import { starterText } from '../../etcd/found-member.ts'
 import { atLeast } from '../../etcd/releases/versions.ts'
 import { certificateAt, fileOf, type FoundEtcd } from '../../observe/found/etcd.ts'
@@ -103,13 +104,13 @@ export function reportLines(survey: Survey, json: AdoptJson): string[] {
             ? 'the key of the CA was not found: if you have it, name it with --ca-cert and --ca-key when you convert; otherwise members will also trust a new CA'
             : `the key of the CA is ${caKey.path} on ${caKey.host}`,
         ]
-      : ['without TLS; after the conversion, etcd-deploy tls enable adds it without downtime']),
+      : [`without TLS; after the conversion, ${suggest`tls enable`} adds it without downtime`]),
     ...(auth ? ["etcd's authentication is on"] : []),
     ...v2Line(survey, json),
     ...new Set(
       survey.besides.map(
         (etcd) =>
-          `another etcd runs on these hosts, ${starterText(etcd.starter)}: etcd-deploy adopt ${members[0]?.host ?? ''} --port ${clientPortOf(etcd)} --cluster NAME --output NAME.ts`,
+          `another etcd runs on these hosts, ${starterText(etcd.starter)}: ${suggestAsIs`adopt ${members[0]?.host ?? ''} --port ${clientPortOf(etcd)} --cluster NAME --output NAME.ts`}`,
       ),
     ),
     ...differenceLines(json.differences, members.length),

@@ -1,6 +1,7 @@
 import { basename } from 'node:path'
 
 import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Session } from '../../session/session.ts'
 import type { RestoreRequest } from './info/backup-model.ts'
 import { saveOn } from './now.ts'
@@ -25,19 +26,20 @@ export async function backUpAfterRestore(session: Session, { request, from = '' 
     await saveOn(session, host, [request, ...sourceTime].join(' '))
   } catch (error) {
     if (!signal.aborted && !(error instanceof DeployError)) throw error
-    const { message, answered, next } = error instanceof DeployError && !signal.aborted ? error : interrupted
+    const { message, answered, next } = error instanceof DeployError && !signal.aborted ? error : interrupted()
     emit({
       type: 'warning',
       code: 'backup-failed',
       host,
       message: `the restored cluster may have no backup or copy yet: ${message}${answered ? `: ${answered}` : ''}`,
-      next: [...next, 'then save a backup: etcd-deploy backup now'],
+      next: [...next, `then save a backup: ${suggest`backup now`}`],
     })
   }
 }
 
-const interrupted = {
-  message: 'the wait for its first backup was interrupted',
-  answered: undefined,
-  next: ['see whether the host has finished it: etcd-deploy backup list'],
+function interrupted(): DeployError {
+  return new DeployError({
+    message: 'the wait for its first backup was interrupted',
+    next: `see whether the host has finished it: ${suggest`backup list`}`,
+  })
 }

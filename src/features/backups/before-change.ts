@@ -1,4 +1,5 @@
 import { DeployError, refusedError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { isHealthy, isLeader } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { Session } from '../../session/session.ts'
@@ -70,6 +71,6 @@ function noBackup(): DeployError {
   return refusedError({
     message: 'no host that stays in the cluster has a good backup of the present data',
     tried: 'use a backup instead of a snapshot',
-    next: ['see the backups: etcd-deploy backup list', 'or run the same command without --use-backup'],
+    next: [`see the backups: ${suggest`backup list`}`, 'or run the same command without --use-backup'],
   })
 }

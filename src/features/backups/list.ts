@@ -1,7 +1,9 @@
 import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession } from '../../session/session.ts'
 import { colorsOf } from '../../ui/colors.ts'
+import { jsonText } from '../../ui/json.ts'
 import { table } from '../../ui/table.ts'
 import { bytesText } from '../../ui/units.ts'
 import { doubtsAbout } from './stored/choose-backup.ts'
@@ -36,7 +38,7 @@ export function backupList(options: CommonOptions): Promise<ExitCode> {
     const spans = session.cluster.backup?.journalS === undefined ? undefined : restorableSpans(backups, segments)
     const json: BackupsJson = { v: 1, type: 'backups', backups, ...(spans && { spans }), unread }
     const areCopied = session.cluster.backup?.copyWith !== undefined
-    session.answer(`${options.json === true ? JSON.stringify(json) : await textOf(json, hosts.length, areCopied)}\n`)
+    session.answer(`${options.json === true ? jsonText(json) : await textOf(json, hosts.length, areCopied)}\n`)
     const hasFailed = unread.length === hosts.length || listing.unread.some(({ isUnreachable }) => !isUnreachable)
     return hasFailed ? exitCode.failed : exitCode.done
   })
@@ -59,7 +61,7 @@ function belowTable(spans: readonly RestorableSpan[] | undefined): string {
 }
 
 async function tableOf(backups: readonly BackupJson[], areCopied: boolean): Promise<string> {
-  if (backups.length === 0) return 'there is no backup yet; to save one now: etcd-deploy backup now'
+  if (backups.length === 0) return `there is no backup yet; to save one now: ${suggest`backup now`}`
   const titles = ['BACKUP', 'HOST', 'MEMBER', 'CLUSTER ID', 'REVISION', 'KEYS', 'SIZE', 'SAME AS', 'TESTED', 'COPIED']
   const rows = backups.map((backup) => {
     const { name, host, member, clusterId, revision, keys, sizeBytes, comparedWith, tested, copied } = backup

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { task } from '../../engine/task.ts'
@@ -75,7 +76,7 @@ export async function saveOn(
       answered: lines,
       next:
         code === notInstalled
-          ? 'install it: etcd-deploy up'
+          ? `install it: ${suggest`up`}`
           : `fix the cause above; more: journalctl -u ${unit} on ${name}`,
     })
   })

@@ -1,3 +1,4 @@
+import { words } from '../../base/suggest.ts'
 import type { Feature } from '../../session/feature.ts'
 import { addCerts } from './certs/cli.ts'
 import { addRotateCerts } from './rotate/cli.ts'
@@ -14,7 +15,7 @@ export const certificates: Feature = {
       abortDoes: 'roll it back',
       claim: claimRules(
         (is) => is.object({ from: is.count.optional(), direction: is.literal(['forward', 'back']).optional() }),
-        ({ direction }) => (direction === 'back' ? `${rotationName} --abort` : rotationName),
+        ({ direction }) => words`rotate-certs --ca ${direction === 'back' && '--abort'}`,
       ),
       load: async () => (await import('./rotate/recorded.ts')).recordedRotation,
     },
@@ -22,7 +23,7 @@ export const certificates: Feature = {
       keepsMembers: true,
       claim: claimRules(
         (is) => is.object({ mode: is.literal(['mutual', 'server']) }),
-        ({ mode }) => `tls enable --mode ${mode}`,
+        ({ mode }) => words`tls enable --mode ${mode}`,
       ),
       load: async () => (await import('./tls-enable/recorded.ts')).recordedTlsEnable,
     },

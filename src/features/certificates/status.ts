@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import {
   certificatePath,
@@ -82,7 +83,7 @@ function rejectedWarnings({ rejected = [] }: StatusFacts): StatusWarning[] {
     host: member,
     code: 'peer-source-rejected',
     message: `its peers reject connections from ${address}, as its certificate does not name this address`,
-    next: [`add '${address}' to nodes.${member}.sans in the inventory, then: etcd-deploy up`],
+    next: [`add '${address}' to nodes.${member}.sans in the inventory, then: ${suggest`up`}`],
   }))
 }
 
@@ -91,7 +92,7 @@ function dueLines({ certificatesDue }: Json, colors: Colors): string[] {
     const when = daysLeft < 0 ? colors.red('has expired') : `expires in ${countText(daysLeft, 'day')}`
     const whose = use === 'CA' || use === 'admin' ? null : host
     const subject = use === 'CA' ? 'the CA' : `${whose === null ? 'the ' : 'its '}${use} certificate`
-    const next = use === 'CA' ? 'etcd-deploy rotate-certs --ca' : 'etcd-deploy rotate-certs'
+    const next = use === 'CA' ? suggest`rotate-certs --ca` : suggest`rotate-certs`
     return `${markedLine('!', whose, subject, colors)} ${when} (${notAfter.slice(0, 10)}): ${next}`
   })
 }

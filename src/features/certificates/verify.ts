@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { provePeers, type PeerProof } from './verify-peers.ts'
 import { proveServed, type ServedProof } from './verify-served.ts'
 import { DeployError, combineErrors } from '../../base/errors.ts'
@@ -64,7 +65,7 @@ function stillStale({ host, use, serial, desired }: ServedProof['stale'][number]
     host,
     tried: 'a TLS handshake with the member',
     answered: `serial ${serial}, expected ${desired}`,
-    next: ['check that no other program uses the port', `etcd-deploy restart --on ${host}`],
+    next: ['check that no other program uses the port', suggest`restart --on ${host}`],
   })
 }
 
@@ -87,7 +88,7 @@ function countProved({ emit }: Session, { proved, failed, notSeen }: PeerProof):
           host: from,
           tried: `a TLS handshake with the peer port of ${to}, with the peer certificate of ${from}`,
           answered,
-          next: 'check the connections between the members: etcd-deploy status',
+          next: `check the connections between the members: ${suggest`status`}`,
         }),
     ),
     `${failed.length} handshakes between members failed`,

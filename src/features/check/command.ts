@@ -8,6 +8,7 @@ import { unreachableHosts } from '../../session/hosts-provider.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { colorsOf } from '../../ui/colors.ts'
+import { jsonText } from '../../ui/json.ts'
 import { measureDisks, measuredS } from './disks.ts'
 import { withLoad } from './load.ts'
 import type { LoadResult } from './model.ts'
@@ -29,7 +30,7 @@ export function check(options: CheckOptions): Promise<ExitCode> {
     const edited = options.write === true ? await writeTiming(session, recommended) : session.cluster
     const result = verdictOf({ ...measured, cluster: edited ?? session.cluster })
     const view = { colors: await colorsOf('stdout'), columns: process.stdout.columns ?? 120 }
-    session.answer(`${options.json === true ? JSON.stringify(result) : checkText(result, view)}\n`)
+    session.answer(`${options.json === true ? jsonText(result) : checkText(result, view)}\n`)
     if (!result.suits || edited === undefined) return exitCode.differs
     return isComplete(result) ? exitCode.done : exitCode.failed
   })

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { wireCredentials } from '../../desired/peer-port.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
@@ -53,14 +54,14 @@ export async function measureDisks<T>(
 
 /** The histograms count from the start of the member, so only their difference shows the present state. */
 export function memberDisk(first: ObservedMetrics | undefined, second: ObservedMetrics): DiskMeasured {
-  if (second.kind === 'not-seen') return { why: second.why, next: ['find the cause: etcd-deploy status'] }
+  if (second.kind === 'not-seen') return { why: second.why, next: [`find the cause: ${suggest`status`}`] }
   const { disk, startedAtMs } = second.metrics
   const before = first?.kind === 'read' && first.metrics.startedAtMs === startedAtMs ? first.metrics.disk : undefined
   const recent = before && disk && between(before, disk)
   if (recent !== undefined && (countOf(recent.fsync) >= 20 || slowOperations(recent).length > 0))
     return { source: 'member', histograms: recent }
   if (disk !== undefined && countOf(disk.fsync) >= 100) return { source: 'member since start', histograms: disk }
-  return { why: 'the member has written too little', next: ['let it write: etcd-deploy check --load s'] }
+  return { why: 'the member has written too little', next: [`let it write: ${suggest`check --load s`}`] }
 }
 
 async function throwaway(session: Session, host: NodeName, on: ReachedHost): Promise<DiskMeasured> {
@@ -81,7 +82,7 @@ async function throwaway(session: Session, host: NodeName, on: ReachedHost): Pro
   const [, first, second] = stdout.split('#@ metrics\n').map((page) => parseMetrics(page)?.disk)
   if (first !== undefined && second !== undefined)
     return { source: 'throwaway etcd', histograms: between(first, second) }
-  const next = 'fix the cause above; etcd-deploy plan checks the directories and binaries'
+  const next = `fix the cause above; ${suggest`plan`} checks the directories and binaries`
   throw new DeployError({
     host,
     message: `the disk of ${data} cannot be measured`,

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { hostOf } from '../../engine/observe.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
@@ -57,9 +58,9 @@ export async function withLoad<T>(
 
 export function loadProblems(cluster: Cluster, observed: ObservedState, size: Size): Problem[] {
   const [alarm] = activeAlarms(observed)
-  if (alarm !== undefined) return refusal(undefined, `the alarm ${alarm.kind} is active`, 'see etcd-deploy status')
+  if (alarm !== undefined) return refusal(undefined, `the alarm ${alarm.kind} is active`, `see ${suggest`status`}`)
   if ((memberList(observed)?.length ?? 0) > cluster.nodes.length)
-    return refusal(undefined, 'the inventory lacks members, whose quota is unknown', 'see etcd-deploy member list')
+    return refusal(undefined, 'the inventory lacks members, whose quota is unknown', `see ${suggest`member list`}`)
   const growth = growthBytes(size)
   const orSmaller = size === 's' ? '' : ', or choose a smaller load'
   return cluster.nodes.flatMap(({ name }) => {
@@ -69,7 +70,7 @@ export function loadProblems(cluster: Cluster, observed: ObservedState, size: Si
       return refusal(
         name,
         '--load needs a healthy member on every host',
-        'see etcd-deploy status, or check without --load',
+        `see ${suggest`status`}, or check without --load`,
       )
     // The inventory may have a larger quota than the running member.
     const running = on.process?.environment['ETCD_QUOTA_BACKEND_BYTES']
@@ -79,7 +80,7 @@ export function loadProblems(cluster: Cluster, observed: ObservedState, size: Si
       return refusal(
         name,
         `load ${size} adds up to ${bytesText(growth)} to a database of ${bytesText(status.dbSizeBytes)}, too much for the quota of ${bytesText(quota)}`,
-        `raise quota-backend-bytes${orSmaller}, or shrink the database: etcd-deploy space --reclaim`,
+        `raise quota-backend-bytes${orSmaller}, or shrink the database: ${suggest`space --reclaim`}`,
       )
     // The log takes the same writes.
     const needed = 2 * growth + 128 * 2 ** 20
@@ -119,7 +120,7 @@ async function runLoad({ cluster, connections, signal, fence }: Session, node: N
     message: 'the performance check did not finish',
     tried: `${what}, delete its keys, compact`,
     answered: stderr === '' ? output : stderr,
-    next: ['see etcd-deploy status', `delete its keys, on one host: ${sudoEtcdctl(cluster)} del --prefix ${prefix}`],
+    next: [`see ${suggest`status`}`, `delete its keys, on one host: ${sudoEtcdctl(cluster)} del --prefix ${prefix}`],
   })
 }
 

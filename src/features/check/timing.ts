@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { timingOf } from '../../etcd/settings/setting-rules.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { editInventory, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
@@ -43,7 +44,7 @@ export async function writeTiming(session: Editing, timing: Timing | null): Prom
     leadsTo,
   })
   if (outcome.kind === 'computed') return undefined
-  emit({ type: 'note', message: 'apply the new timing: etcd-deploy up' })
+  emit({ type: 'note', message: `apply the new timing: ${suggest`up`}` })
   return outcome.cluster
 }
 

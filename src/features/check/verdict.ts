@@ -1,4 +1,5 @@
 import { warningOf } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { quotaOf } from '../../etcd/quota.ts'
 import { timingOf } from '../../etcd/settings/setting-rules.ts'
@@ -138,7 +139,7 @@ function shortTimeout({ nodes }: Cluster, longestMs: number): Finding[] {
   const electionMs = Math.min(...nodes.map(({ settings }) => timingOf(settings).electionMs))
   if (electionMs >= 10 * longestMs) return []
   const message = `the election timeout of ${electionMs} ms is less than ten round trips of ${Math.ceil(longestMs)} ms`
-  return [{ host: null, message, next: ['etcd-deploy check --write'] }]
+  return [{ host: null, message, next: [suggest`check --write`] }]
 }
 
 function failedLoad(load: LoadResult | null): Finding[] {

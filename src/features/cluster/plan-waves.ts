@@ -3,6 +3,7 @@ import { allWaves, narrow, type Wave } from '../../engine/plan.ts'
 import type { Stage, Provider } from '../../engine/playbook.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { colorsOf } from '../../ui/colors.ts'
+import { jsonText } from '../../ui/json.ts'
 import { planJson, planText, type PlanJson } from './plan-text.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { contextOf, type Session } from '../../session/session.ts'
@@ -32,7 +33,7 @@ export async function answerPlan<S>(
   textOf = planText,
 ): Promise<void> {
   const json: PlanJson = { ...planJson(cluster.name, inPki, waves), ...(notChecked.length > 0 && { notChecked }) }
-  if (options.json === true) return answer(`${JSON.stringify(json)}\n`)
+  if (options.json === true) return answer(`${jsonText(json)}\n`)
   answer(`${textOf(inPki, waves, await colorsOf('stdout'))}\n`)
   for (const what of notChecked) answer(`Not checked: ${what}.\n`)
 }

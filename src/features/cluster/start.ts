@@ -1,4 +1,5 @@
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import { hasQuorum, isHealthy } from '../../observe/members.ts'
@@ -47,7 +48,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
       throw new DeployError({
         message: `${unhealthy} runs, but is not healthy`,
         host: unhealthy,
-        next: ['see the cause with: etcd-deploy status', `then restart it: etcd-deploy restart --on ${unhealthy}`],
+        next: [`see the cause with: ${suggest`status`}`, `then restart it: ${suggest`restart --on ${unhealthy}`}`],
       })
     failIfFull(cluster, observed, after)
     if (hasQuorum(cluster, observed)) failOnNewAlarm(observed, after)
@@ -57,7 +58,7 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     if (absent.length === 0) return exitCode.done
     throw new DeployError({
       message: `could not reach ${absent.join(', ')}; the other members are healthy`,
-      next: 'once they answer, run etcd-deploy start again',
+      next: `once they answer, run ${suggest`start`} again`,
     })
   }
   return withSession({ command: 'start', reachAlso: reachedAmid }, options, work)
@@ -87,7 +88,7 @@ export function failIfFull(cluster: Cluster, before: ObservedState, after: Obser
     host: full.join(', '),
     message: 'the member runs, but its database is at the quota, so it stops the writes of the whole cluster',
     tried: 'compare the size with the quota after the start',
-    next: 'etcd-deploy space --reclaim',
+    next: suggest`space --reclaim`,
   })
 }
 
@@ -97,7 +98,6 @@ function failOnNewAlarm(before: ObservedState, after: ObservedState): void {
   throw new DeployError({
     message: `the members run, but etcd has raised the alarm ${alarm.kind}, so the cluster rejects writes`,
     tried: 'read the alarms after the start',
-    next:
-      alarm.kind === 'NOSPACE' ? 'etcd-deploy space --reclaim' : 'see the steps to clear it with: etcd-deploy status',
+    next: alarm.kind === 'NOSPACE' ? suggest`space --reclaim` : `see the steps to clear it with: ${suggest`status`}`,
   })
 }

@@ -1,4 +1,5 @@
 import { DeployError, exitCode, refusedError, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
@@ -41,12 +42,12 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
     if (on === undefined) for (const member of unlisted) warnStillRunning(session, observed, member)
     const absent = unreachable(connections).filter((name) => targets.has(name))
     const stopped = [...targets].filter((name) => !absent.includes(name)).join(', ')
-    const until = 'stopped until etcd-deploy start, etcd-deploy up or the next boot'
+    const until = `stopped until ${suggest`start`}, ${suggest`up`} or the next boot`
     emit({ type: 'note', message: `${stopped}: ${session.changed.size === 0 ? 'already stopped' : until}` })
     if (absent.length === 0) return exitCode.done
     throw new DeployError({
       message: `could not reach ${absent.join(', ')}: members may still run there`,
-      next: 'once they answer, run etcd-deploy stop again',
+      next: `once they answer, run ${suggest`stop`} again`,
     })
   })
 }
@@ -112,7 +113,7 @@ async function confirmFullStop({ cluster, ask }: Session, observed: ObservedStat
     await confirmedOr(ask, { question: `${error.message}. Stop all members?`, flag: '--allow-downtime' }, error)
     return
   }
-  const question = `stop stops the whole cluster ${cluster.name} (${arithmeticOfAll(cluster, observed)}). Clients cannot read or write until etcd-deploy start. No data is deleted. Continue?`
+  const question = `stop stops the whole cluster ${cluster.name} (${arithmeticOfAll(cluster, observed)}). Clients cannot read or write until ${suggest`start`}. No data is deleted. Continue?`
   if (await ask.confirm(question, '--yes')) return
   throw notConfirmed()
 }
@@ -126,7 +127,7 @@ export function stopProvider(
   const hosts = hostsProvider(cluster, recorded)
   const stopOthers = (name: NodeName): string => {
     const others = cluster.nodes.map((node) => node.name).filter((other) => other !== name)
-    return `or stop only the others: etcd-deploy stop --on ${others.join(',')}`
+    return `or stop only the others: ${suggest`stop --on ${others.join(',')}`}`
   }
   return {
     ...hosts,

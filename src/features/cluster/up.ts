@@ -1,10 +1,11 @@
 import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { isClientRevoked } from '../../desired/revoked-clients.ts'
 import { warnOfV2Keys } from '../../observe/v2-keys.ts'
 import { leafPath } from '../../pki/files.ts'
 import { forgetStopped, reportGone } from '../../session/forget-ended.ts'
 import { insideEtcd } from '../../session/inside-etcd.ts'
-import { namedInventory, type ChangeOptions } from '../../session/options.ts'
+import type { ChangeOptions } from '../../session/options.ts'
 import { runStages } from '../../session/run-stages.ts'
 import { withSession } from '../../session/session.ts'
 import { warnOfAlarms, reportEndpoints } from '../../session/print-cluster.ts'
@@ -28,7 +29,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     }
     const { cluster, emit } = session
     reportEndpoints(emit, cluster)
-    const command = `etcd-deploy endpoints --for etcdctl${namedInventory(options)}`
+    const command = suggest`endpoints --for etcdctl`
     for (const message of await clientCertificates(session)) emit({ type: 'note', message })
     emit({
       type: 'note',
@@ -51,7 +52,7 @@ async function clientCertificates({ cluster, state }: Session): Promise<string[]
   if (store === undefined) return []
   return names.flatMap((name) => {
     if (isClientRevoked(store, { name, kind: 'client' }))
-      return [`client certificate ${name}: revoked; issue a new one with: etcd-deploy certs issue ${name}`]
+      return [`client certificate ${name}: revoked; issue a new one with: ${suggest`certs issue ${name}`}`]
     if (cluster.deliveries?.some(({ client }) => client === name) === true) return []
     const leaf = store.leaf(name, 'client')
     return leaf === undefined

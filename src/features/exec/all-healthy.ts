@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { isHealthy } from '../../observe/members.ts'
@@ -17,8 +18,8 @@ export function checkAllHealthy({ nodes }: Cluster, observed: ObservedState): Pr
     tried: 'read through each member',
     answered: `${nodes.length - unhealthy.length} of ${nodes.length} members are healthy`,
     next: [
-      'find the cause: etcd-deploy status',
-      'start stopped members: etcd-deploy start',
+      `find the cause: ${suggest`status`}`,
+      `start stopped members: ${suggest`start`}`,
       'then run the same command again',
     ],
   })

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 
 import { claimRules } from '../../observe/claim-rules.ts'
-import { commandLineOf } from './rolling-job.ts'
+import { argumentsOf } from './rolling-job.ts'
 
 /** Keeps only a checksum of the command, so that no code can run or suggest the words of a host. */
 export const rollingClaim = claimRules(
@@ -16,8 +16,7 @@ export const rollingClaim = claimRules(
         on: is.list(is.name).nullable(),
       })
       .transform(({ words, ...job }) => ({ ...job, wordsSha256: job.wordsSha256 ?? checksumOf(words) })),
-  ({ wordsSha256, ...job }) =>
-    commandLineOf({ ...job, words: wordsSha256 === checksumOf([]) ? [] : ['COMMAND'] }).slice('etcd-deploy '.length),
+  ({ wordsSha256, ...job }) => argumentsOf({ ...job, words: wordsSha256 === checksumOf([]) ? [] : ['COMMAND'] }),
 )
 
 export function checksumOf(words: readonly string[]): string {

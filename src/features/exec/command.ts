@@ -1,4 +1,5 @@
 import { DeployError, exitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { cleanLine } from '../../ui/text.ts'
 import { withHostOutput, type HostOutputOptions } from '../../session/host-output-session.ts'
@@ -22,7 +23,7 @@ export function exec(words: readonly string[], options: ExecOptions): Promise<nu
 /** Users quote a whole command line, as they do for ssh. */
 export function shellHint([word = '', ...more]: readonly string[], code: number): string[] {
   return code === notFound && more.length === 0 && /\s/.test(word)
-    ? ['exec starts a program without a shell; to run a shell command, use: exec -- sh -c COMMAND']
+    ? [`exec starts a program without a shell; to run a shell command, use: ${suggest`exec -- sh -c COMMAND`}`]
     : []
 }
 

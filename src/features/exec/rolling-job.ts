@@ -1,4 +1,4 @@
-import { quoteFileName } from '../../base/quote.ts'
+import type { Suggestion } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { NodeName } from '../../inventory/model.ts'
 
@@ -21,13 +21,14 @@ export function recordedJob({ args: { words, sudo, reboot, on } }: OperationReco
   }
 }
 
-/** Two jobs are the same if their command lines are. */
-export function commandLineOf({ words, sudo, reboot, on }: Job): string {
+/** Two jobs are the same if their arguments are. */
+export function argumentsOf({ words, sudo, reboot, on }: Job): Suggestion {
   return [
-    'etcd-deploy exec --rolling',
+    'exec',
+    '--rolling',
     ...{ always: ['--reboot'], 'if-needed': ['--reboot=if-needed'], never: [] }[reboot],
     ...(sudo ? ['--sudo'] : []),
-    ...(on === null ? [] : ['--on', on.toSorted().map(quoteFileName).join(',')]),
-    ...(words.length === 0 ? [] : ['--', ...words.map(quoteFileName)]),
-  ].join(' ')
+    ...(on === null ? [] : ['--on', on.toSorted().join(',')]),
+    ...(words.length === 0 ? [] : ['--', ...words]),
+  ]
 }

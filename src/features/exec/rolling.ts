@@ -1,19 +1,20 @@
 import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 
-import type { OperationRecord } from '../../engine/operation.ts'
+import { suggest } from '../../base/suggest.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import { refusal, type Problem } from '../../engine/problem.ts'
 import { usageError, type ExitCode } from '../../base/errors.ts'
 import { observeHosts } from '../../observe/hosts.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
-import { namedInventory } from '../../session/options.ts'
 import { warnOfUnfinished } from '../../session/run-stages.ts'
 import { withSession, type Reconnect, type Session } from '../../session/session.ts'
 import { LockedHosts } from './locked-hosts.ts'
 import { confirmOtherEtcds, etcdCountProbe } from './other-etcds.ts'
 import { awaitHost } from './reboot.ts'
-import { commandLineOf, recordedJob, type Job } from './rolling-job.ts'
+import { argumentsOf, recordedJob, type Job } from './rolling-job.ts'
 import { cancelTurns, takeTurns } from './turns.ts'
 import { checksumOf } from './claim.ts'
 import type { Verdict } from '../../session/operation/claims.ts'
@@ -56,7 +57,7 @@ function decide(
     emit({ type: 'note', message: `no ${name} is unfinished` })
     return undefined
   }
-  const finish = finishOf(options)
+  const finish = finishOf()
   const record = own ?? beginOperation({ name, args: { id: randomUUID(), ...typed }, finish }, suspended)
   return {
     record,
@@ -82,8 +83,8 @@ function decide(
   }
 }
 
-function finishOf(options: RollingOptions): string {
-  return `etcd-deploy ${name} --continue${namedInventory(options)}`
+function finishOf(): string {
+  return suggest`exec --rolling --continue`
 }
 
 /** One host must not be able to choose a command for the others. A cancelled run needs no command, and remains a claim. */
@@ -93,20 +94,20 @@ function confirmJob(claim: OperationRecord, typed: Job | undefined, options: Rol
   const isRepeated =
     typed !== undefined &&
     checksumOf(typed.words) === wordsSha256 &&
-    commandLineOf(typed) === commandLineOf({ ...recordedJob(claim), words: typed.words })
-  if (isRepeated) return { args: { id, ...typed }, finish: finishOf(options) }
+    isDeepStrictEqual(argumentsOf(typed), argumentsOf({ ...recordedJob(claim), words: typed.words }))
+  if (isRepeated) return { args: { id, ...typed }, finish: finishOf() }
   return { lacks: ['operation.json below /var/lib/etcd-deploy on the hosts has the words of its command'] }
 }
 
 export function checkSameJob(own: OperationRecord, typed: Job | undefined): Problem[] {
-  if (typed === undefined || commandLineOf(typed) === commandLineOf(recordedJob(own))) return []
+  if (typed === undefined || isDeepStrictEqual(argumentsOf(typed), argumentsOf(recordedJob(own)))) return []
   return refusal({
     code: 'operation-unfinished',
     message: `an ${name} with another command or other options is unfinished`,
     tried: 'compare the command line with the operation record',
     answered: `started at ${own.since} by ${own.controller}`,
     next: [
-      `finish it, with the earlier command: ${own.finish}`,
+      `finish it, with the earlier command: ${finishCommand(own)}`,
       `or cancel it, before you run another command: ${abortLine(own)}`,
     ],
   })

@@ -1,10 +1,11 @@
 import { exitCode, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { NodeName, Cluster } from '../../inventory/model.ts'
 import { endpoints } from '../../inventory/move.ts'
 import { observeAfterElection } from '../../observe/after-election.ts'
 import { nodeNamed } from '../../session/inventory/find-node.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
-import { namedInventory, type ChangeOptions } from '../../session/options.ts'
+import type { ChangeOptions } from '../../session/options.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import {
   runOperation,
@@ -65,7 +66,7 @@ function operationOf(session: Session, options: OperationOptions, names: readonl
         if (cluster.nodes.some((node) => node.name === name))
           emit({
             type: 'note',
-            message: `${cluster.file} still has ${name}, which is not a member: delete it from nodes, or run etcd-deploy member add ${name} again`,
+            message: `${cluster.file} still has ${name}, which is not a member: delete it from nodes, or run ${suggest`member add ${name}`} again`,
           })
         return Promise.resolve()
       },
@@ -91,7 +92,7 @@ function planOf(
     return undefined
   }
   const args = { node: name, at: endpoints(nodeNamed(cluster, name)) }
-  const finish = `etcd-deploy member add ${name}${namedInventory(options)}`
+  const finish = suggest`member add ${name}`
   const nodes = cluster.nodes.filter(
     (node) => [name, ...later].includes(node.name) || mayBeMember(cluster, node, observed),
   )
@@ -180,8 +181,8 @@ function otherLearners(cluster: Cluster, name: NodeName, observed: ObservedState
       tried: "read etcd's member list",
       answered: `member ${learner.id} at ${learner.peerUrls.join(', ')} has no vote yet`,
       next: [
-        ...(node === undefined ? [] : [`finish it: etcd-deploy member add ${node}`]),
-        `or remove it: etcd-deploy member remove ${called}`,
+        ...(node === undefined ? [] : [`finish it: ${suggest`member add ${node}`}`]),
+        `or remove it: ${suggest`member remove ${called}`}`,
       ],
     })
   })

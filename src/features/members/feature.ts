@@ -1,3 +1,4 @@
+import { words } from '../../base/suggest.ts'
 import type { Feature } from '../../session/feature.ts'
 import { addMember } from './cli.ts'
 import { claimRules } from '../../observe/claim-rules.ts'
@@ -8,7 +9,7 @@ export const members: Feature = {
     'member add': {
       claim: claimRules(
         (is) => is.object({ node: is.name, at: is.endpoints.optional() }),
-        ({ node }) => `member add ${node}`,
+        ({ node }) => words`member add ${node}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedAddition,
     },
@@ -16,7 +17,7 @@ export const members: Feature = {
       skipsLostHosts: true,
       claim: claimRules(
         (is) => is.object({ node: is.word, id: is.id.or(is.literal('')) }),
-        ({ node }) => `member remove ${node}`,
+        ({ node }) => words`member remove ${node}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedRemoval,
     },
@@ -24,7 +25,7 @@ export const members: Feature = {
       claim: claimRules(
         (is) => is.object({ node: is.name, id: is.id, moves: is.moves, at: is.endpoints.optional() }),
         ({ node, moves: [move] }) =>
-          `member replace ${node}${move === undefined ? '' : ` --with ${move.to.peer.address}`}`,
+          words`member replace ${node} ${move !== undefined && words`--with ${move.to.peer.address}`}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedReplacement,
     },

@@ -1,7 +1,9 @@
 import { exitCode, DeployError, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { observeMembers } from '../../session/found/observe-members.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { colorsOf } from '../../ui/colors.ts'
+import { jsonText } from '../../ui/json.ts'
 import { table } from '../../ui/table.ts'
 import { withSession } from '../../session/session.ts'
 import { clientUrls, peerUrl } from '../../etcd/urls.ts'
@@ -20,7 +22,7 @@ export function memberList(options: CommonOptions): Promise<ExitCode> {
     if (!reachedHosts(observed).some(([, on]) => on.etcd?.members !== undefined)) refuseWithoutLogin(cluster, observed)
     const rows = memberRows(cluster, observed)
     const output: MembersJson = { v: 1, type: 'members', members: rows }
-    if (options.json === true) session.answer(`${JSON.stringify(output)}\n`)
+    if (options.json === true) session.answer(`${jsonText(output)}\n`)
     else session.answer(`${await tableOf(rows)}\n`)
     return rows.some(({ difference }) => difference !== '') ? exitCode.differs : exitCode.done
   })
@@ -74,7 +76,7 @@ function memberRows(cluster: Cluster, observed: ObservedState): MemberRow[] {
     throw new DeployError({
       message: 'no member answers with the member list',
       tried: 'ask every member',
-      next: 'to see what is wrong with them: etcd-deploy status',
+      next: `to see what is wrong with them: ${suggest`status`}`,
     })
   const known = matches.map((match): MemberRow => {
     const { member } = match
@@ -103,8 +105,8 @@ function memberRows(cluster: Cluster, observed: ObservedState): MemberRow[] {
 function differenceOf(cluster: Cluster, match: MemberMatch, called: string): string {
   const { name, peerUrls } = match.member
   if (match.kind === 'unknown' && name !== '' && called !== name)
-    return `another member named ${name}: if it is dead, etcd-deploy member remove ${called}`
-  if (match.kind === 'unknown') return `not in the inventory: add it to nodes, or etcd-deploy member remove ${called}`
+    return `another member named ${name}: if it is dead, ${suggest`member remove ${called}`}`
+  if (match.kind === 'unknown') return `not in the inventory: add it to nodes, or ${suggest`member remove ${called}`}`
   if (match.kind === 'conflicting')
     return `the inventory confuses it with another member: check ${match.nodes.map((node) => node.name).join(', ')} there`
   const { node } = match
@@ -118,8 +120,8 @@ function differenceOf(cluster: Cluster, match: MemberMatch, called: string): str
 function absentRow(cluster: Cluster, node: Node, observed: ObservedState): MemberRow {
   const difference =
     checkNewerData(cluster, node, observed).length === 0
-      ? `in the inventory only: delete it there, or etcd-deploy member add ${node.name}`
-      : "in the inventory only; its data may be newer than the cluster's: see etcd-deploy plan"
+      ? `in the inventory only: delete it there, or ${suggest`member add ${node.name}`}`
+      : `in the inventory only; its data may be newer than the cluster's: see ${suggest`plan`}`
   return {
     name: node.name,
     id: '',

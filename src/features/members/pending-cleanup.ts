@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import type { Left } from '../../pki/state.ts'
 import { isMoot, byHand, toBeFeared } from '../../preflight/pending-cleanup.ts'
@@ -48,7 +49,7 @@ export function reportCleanup(
       ...(node === undefined ? [] : [`once it answers: ${finish}`]),
       ...byHand(own),
       ...(cluster.tls.mode !== 'off' && cluster.tls.certificates === 'each'
-        ? [`if others can read its keys: etcd-deploy certs revoke ${name}`]
+        ? [`if others can read its keys: ${suggest`certs revoke ${name}`}`]
         : []),
     ],
   })

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { memberList, memberOfNode } from '../../observe/members.ts'
@@ -31,7 +32,7 @@ function additionOf(cluster: Cluster, operation: OperationRecord, observed: Obse
   const name = String(operation.args['node'])
   const isAdded = memberOfNode(cluster, name, observed) !== undefined || members.some((member) => member.name === name)
   if (!isAdded) return nothingChanged
-  const next = [finishLine(operation), `or remove it again: etcd-deploy member remove ${name}`]
+  const next = [finishLine(operation), `or remove it again: ${suggest`member remove ${name}`}`]
   return { kind: 'changed', why: `etcd has added ${name} to its member list`, next }
 }
 
@@ -65,7 +66,7 @@ function removalOf(cluster: Cluster, operation: OperationRecord, observed: Obser
   const isBack = memberOfNode(cluster, name, observed) !== undefined
   if (isBack && id !== '') return nothingChanged
   const why = id === '' ? `${name} is no member, and its host is being cleaned up` : `${name} has left the cluster`
-  const next = [finishLine(operation), `to add it again, finish the removal, then: etcd-deploy member add ${name}`]
+  const next = [finishLine(operation), `to add it again, finish the removal, then: ${suggest`member add ${name}`}`]
   return { kind: 'changed', why, next }
 }
 
@@ -110,6 +111,6 @@ function replacementOf(_: Cluster, operation: OperationRecord, observed: Observe
   if (members === undefined) return withoutMemberList(operation)
   const { id, node } = operation.args
   if (members.some((member) => member.id === id)) return nothingChanged
-  const next = [finishLine(operation), `or continue without it: etcd-deploy member remove ${String(node)}`]
+  const next = [finishLine(operation), `or continue without it: ${suggest`member remove ${String(node)}`}`]
   return { kind: 'changed', why: `the old member of ${String(node)} has left the cluster`, next }
 }

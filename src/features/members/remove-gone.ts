@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { Cluster, NodeName, SshTarget } from '../../inventory/model.ts'
 import { observeHosts } from '../../observe/hosts.ts'
@@ -48,14 +49,14 @@ export async function removeGone(whole: Session, word: string): Promise<boolean>
   // The host is in the inventory again, and may have joined the present cluster.
   if (cluster.nodes.some((each) => isSamePlace(each, member)) && on?.formed?.clusterId !== clusterId) return false
   if (on === undefined && word === peer.address) return forgetHost(whole, word)
-  const also = [`if the host no longer exists: etcd-deploy member remove ${peer.address}`]
+  const also = [`if the host no longer exists: ${suggest`member remove ${peer.address}`}`]
   refuse(session, unreachableProblems(node, observed, { forming: false, also }))
   await endMembers(session, clusterId)
   const store = await session.state.openPki()
   await store?.forgetEnded((each) => isSamePlace(each, member))
   emit({
     type: 'note',
-    message: `${node.name} can no longer serve the old cluster; to use the host again, enter it in the inventory and run etcd-deploy member add NODE`,
+    message: `${node.name} can no longer serve the old cluster; to use the host again, enter it in the inventory and run ${suggest`member add NODE`}`,
   })
   return true
 }

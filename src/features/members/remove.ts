@@ -1,4 +1,5 @@
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { RemovedMember } from '../../desired/state.ts'
@@ -14,7 +15,6 @@ import { duringAdoption } from '../adoption/api.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { beginOperation, reachedAmid } from '../../session/operation/record.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
-import { namedInventory } from '../../session/options.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import {
@@ -121,7 +121,7 @@ async function planOf(
   { observed, own, suspended, wasClaimed }: Found,
 ): Promise<Plan> {
   const session = amongMembers(whole, target.name, observed)
-  const finish = `etcd-deploy member remove ${target.name}${namedInventory(options)}`
+  const finish = suggest`member remove ${target.name}`
   const args = { node: target.name, id: target.id, ...(target.node === undefined ? {} : { host: target.node }) }
   const record = own ?? beginOperation({ name: operationName, args, finish }, suspended)
   const known = await knownOperation(record)
@@ -197,7 +197,7 @@ async function nothingToRemove(session: Session, word: string, observed: Observe
   const why = members === undefined ? 'no member answers with the member list' : 'etcd has no such member either'
   throw new DeployError({
     message: `the inventory has no node ${word}, and ${why}`,
-    next: close === undefined ? 'to list all members: etcd-deploy member list' : `did you mean ${close}?`,
+    next: close === undefined ? `to list all members: ${suggest`member list`}` : `did you mean ${close}?`,
     exitCode: members === undefined ? exitCode.refused : exitCode.usage,
   })
 }

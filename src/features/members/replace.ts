@@ -1,5 +1,6 @@
 import { refusedError, usageError, type ExitCode } from '../../base/errors.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
+import { suggest } from '../../base/suggest.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import { refusal, type Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
@@ -17,7 +18,6 @@ import { notConfirmed } from '../../session/confirm.ts'
 import { duringAdoption, type ConfirmFound } from '../adoption/api.ts'
 import { nodeNamed } from '../../session/inventory/find-node.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
-import { namedInventory } from '../../session/options.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded } from '../../session/operation/recorded-places.ts'
@@ -135,9 +135,9 @@ function newRecord(
     throw refusedError({
       message: `etcd has no member ${name}`,
       tried: 'read the member list',
-      next: `if it is new: etcd-deploy member add ${name}`,
+      next: `if it is new: ${suggest`member add ${name}`}`,
     })
-  const finish = `etcd-deploy member replace ${name}${namedInventory(options)}`
+  const finish = suggest`member replace ${name}`
   const args = { node: name, id: member.id, moves: moveOf(node, options.with), at: endpoints(node) }
   return beginOperation({ name: operationName, args, finish }, suspended)
 }
@@ -213,8 +213,8 @@ function checkSameAddress(node: Node, address: string | undefined, recorded: Ope
     message: `${node.name} is already being replaced, at ${placeIn(place)}`,
     tried: `replace it at ${placeIn(asked.to)}`,
     next: [
-      `finish it first: ${recorded.finish}`,
-      `or, if that host is lost: etcd-deploy member remove ${node.name}, then add it to the inventory with another address, and run member add`,
+      `finish it first: ${finishCommand(recorded)}`,
+      `or, if that host is lost: ${suggest`member remove ${node.name}`}, then add it to the inventory with another address, and run member add`,
     ],
   })
 }

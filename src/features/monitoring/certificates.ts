@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 
 import { writeFiles } from '../../base/durable-files.ts'
+import { suggest } from '../../base/suggest.ts'
 import { prometheusName as name } from '../../desired/client-certificate.ts'
 import { isClientRevoked } from '../../desired/revoked-clients.ts'
 import { refusedError } from '../../base/errors.ts'
@@ -18,7 +19,7 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
   const { cluster, printNote } = session
   const delivery = cluster.deliveries?.find(({ client }) => client === name)
   if (delivery !== undefined) {
-    printNote(`etcd-deploy up delivers the certificate of ${name} to ${delivery.directory}`)
+    printNote(`${suggest`up`} delivers the certificate of ${name} to ${delivery.directory}`)
     return filesIn(delivery.directory)
   }
   const store = needStore(session)
@@ -31,7 +32,7 @@ export async function writeCertificates(session: LocalSession, out: string, dir:
   if (isClientRevoked(store, { name, kind: 'client' }))
     throw refusedError({
       message: `the client certificate of ${name} is revoked`,
-      next: `issue a new one with: etcd-deploy certs issue ${name}`,
+      next: `issue a new one with: ${suggest`certs issue ${name}`}`,
     })
   const leaf = newestOf(store, name)
   if (leaf === undefined || isDue(leaf.certificate, new Date())) await issueClient(session, name, {}, out)

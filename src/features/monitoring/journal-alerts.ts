@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { ageText } from '../../ui/units.ts'
 import { allowedLagS } from '../journal/api.ts'
@@ -13,7 +14,7 @@ export function journalAlerts(cluster: Cluster): Alert[] {
   const alert = (name: string, kind: 'saved' | 'copied'): Alert => ({
     name,
     summary: `the journal was not ${kind} in the last ${ageText(lagS)}`,
-    next: 'See the cause with etcd-deploy status, and try it: etcd-deploy backup now',
+    next: `See the cause with ${suggest`status`}, and try it: ${suggest`backup now`}`,
     warning: [`time() - ${lastBackup(kind, 'journal')} > ${lagS}`, '10m'],
   })
   return [

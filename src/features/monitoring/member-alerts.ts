@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { nearlyFull, quotaOf } from '../../etcd/quota.ts'
 import { timingOf } from '../../etcd/settings/setting-rules.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -20,8 +21,12 @@ export function memberAlerts(cluster: Cluster): Alert[] {
   ]
 }
 
-const findTheCause = 'Find the cause: etcd-deploy status'
-const measure = 'Measure disks and network: etcd-deploy check'
+function findTheCause(): string {
+  return `Find the cause: ${suggest`status`}`
+}
+function measure(): string {
+  return `Measure disks and network: ${suggest`check`}`
+}
 
 function quorumAlerts(cluster: Cluster): Alert[] {
   const { of } = queriesOf(cluster)
@@ -30,25 +35,25 @@ function quorumAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdMembersDown',
       summary: '{{ $value }} of the members cannot be reached by Prometheus or by their peers',
-      next: findTheCause,
+      next: findTheCause(),
       warning: [`${overall('count', `${of('up')} == 0`)} or ${overall('count', unreached)}`, '20m'],
     },
     {
       name: 'etcdInsufficientMembers',
       summary: 'too few members answer for a quorum: {{ $value }}',
-      next: `${findTheCause}. If their data is lost: etcd-deploy recover`,
+      next: `${findTheCause()}. If their data is lost: ${suggest`recover`}`,
       critical: [`${overall('sum', of('up'))} <= ${overall('count', of('up'))} / 2`, '3m'],
     },
     {
       name: 'etcdNoLeader',
       summary: `${member} knows no leader and takes no writes`,
-      next: findTheCause,
+      next: findTheCause(),
       critical: [`${of('etcd_server_has_leader')} == 0`, '1m'],
     },
     {
       name: 'etcdHighNumberOfLeaderChanges',
       summary: 'the leader has changed {{ $value | printf "%.0f" }} times in 15 minutes',
-      next: measure,
+      next: measure(),
       warning: [`${overall('max', `increase(${of('etcd_server_leader_changes_seen_total')}[15m])`)} >= 4`, '5m'],
     },
   ]
@@ -71,7 +76,7 @@ function linkAlert(cluster: Cluster): Alert {
   return {
     name: 'etcdPeerLinkDown',
     summary: `${member} cannot connect to {{ $labels.peer }}, although both run`,
-    next: `A firewall or a certificate may block only this direction. ${findTheCause}`,
+    next: `A firewall or a certificate may block only this direction. ${findTheCause()}`,
     warning: [ofRunningPeer(failing), '5m'],
     critical: [ofRunningPeer(`${failing} unless on (instance, To) ${active}`), '5m'],
   }
@@ -89,14 +94,14 @@ function requestAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdHighNumberOfFailedGRPCRequests',
       summary: `${share} of the {{ $labels.grpc_method }} requests fail on ${member}`,
-      next: findTheCause,
+      next: findTheCause(),
       warning: [`${failed} > 0.01`, '10m'],
       critical: [`${failed} > 0.05`, '5m'],
     },
     {
       name: 'etcdGRPCRequestsSlow',
       summary: `the slowest 1% of the {{ $labels.grpc_method }} requests take over ${duration} on ${member}`,
-      next: measure,
+      next: measure(),
       critical: [
         `${p99('grpc_server_handling', 'grpc_type="unary"', noMaintenance)} > ${electionS(cluster) / 4}`,
         '10m',
@@ -105,7 +110,7 @@ function requestAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdHighNumberOfFailedProposals',
       summary: `{{ $value | printf "%.0f" }} writes a second through ${member} are not committed`,
-      next: findTheCause,
+      next: findTheCause(),
       warning: [`rate(${of('etcd_server_proposals_failed_total')}[15m]) > 5`, '15m'],
     },
   ]
@@ -118,21 +123,21 @@ function latencyAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdMemberCommunicationSlow',
       summary: `round trips from ${member} to member {{ $labels.To }} take up to ${duration}`,
-      next: `The election timeout of ${timeoutS} s should cover ten of them. ${measure}`,
+      next: `The election timeout of ${timeoutS} s should cover ten of them. ${measure()}`,
       // The limit is a tenth, but the buckets of the histogram can double a value.
       warning: [`${roundTrip} > ${timeoutS / 4}`, '10m'],
     },
     {
       name: 'etcdHighFsyncDurations',
       summary: `the slowest 1% of the writes to the log take over ${duration} on ${member}`,
-      next: `etcd needs less than ${limitsMs.fsync} ms, and a leader that waits ${timeoutS} s loses its role. ${measure}`,
+      next: `etcd needs less than ${limitsMs.fsync} ms, and a leader that waits ${timeoutS} s loses its role. ${measure()}`,
       warning: [`${fsync} > ${limitsMs.fsync / 1000}`, '10m'],
       critical: [`${fsync} > ${timeoutS / 2}`, '10m'],
     },
     {
       name: 'etcdHighCommitDurations',
       summary: `the slowest 1% of the writes to the database take over ${duration} on ${member}`,
-      next: `etcd needs less than ${limitsMs.commit} ms. ${measure}`,
+      next: `etcd needs less than ${limitsMs.commit} ms. ${measure()}`,
       warning: [`${commit} > ${limitsMs.commit / 1000}`, '10m'],
     },
   ]
@@ -150,21 +155,21 @@ function spaceAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdDatabaseQuotaLowSpace',
       summary: `the database of ${member} fills ${share} of its quota`,
-      next: `${stops} Shrink it: etcd-deploy space --reclaim`,
+      next: `${stops} Shrink it: ${suggest`space --reclaim`}`,
       warning: [`${size} / ${quota} > ${nearlyFull}`, '10m'],
       critical: [`${size} / ${quota} > 0.95`, '10m'],
     },
     {
       name: 'etcdExcessiveDatabaseGrowth',
       summary: `at this rate, the database of ${member} reaches its quota within four hours`,
-      next: `${stops} See which keys grow: etcd-deploy space --keys`,
+      next: `${stops} See which keys grow: ${suggest`space --keys`}`,
       // The first minutes of a new cluster predict nothing.
       warning: [`predict_linear(${size}[4h], 4 * 3600) > ${quota} and ${size} > ${quota} / 10`, '10m'],
     },
     {
       name: 'etcdDatabaseHighFragmentationRatio',
       summary: `${member} uses only ${share} of its database file`,
-      next: 'Shrink it: etcd-deploy space --reclaim',
+      next: `Shrink it: ${suggest`space --reclaim`}`,
       warning: [`${inUse} / ${size} < 0.5 and ${size} - ${inUse} > 100 * 2^20`, '10m'],
     },
   ]

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { ageText } from '../../ui/units.ts'
 import { duration, member, type Alert } from './alert.ts'
@@ -22,19 +23,19 @@ export function statusAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdAlarmNoSpace',
       summary: 'the alarm NOSPACE stops all writes',
-      next: 'Shrink the databases and clear the alarm: etcd-deploy space --reclaim',
+      next: `Shrink the databases and clear the alarm: ${suggest`space --reclaim`}`,
       critical: [`${of('etcd_deploy_alarm', 'alarm="NOSPACE"')} == 1`, '0m'],
     },
     {
       name: 'etcdAlarmCorrupt',
       summary: 'the alarm CORRUPT stops all writes',
-      next: 'Find the member whose data differs: etcd-deploy status --deep',
+      next: `Find the member whose data differs: ${suggest`status --deep`}`,
       critical: [`${of('etcd_deploy_alarm', 'alarm="CORRUPT"')} == 1`, '0m'],
     },
     {
       name: 'etcdCertificateExpiring',
       summary: `the {{ $labels.use }} certificate on ${member} has ${duration} left`,
-      next: 'Renew it: etcd-deploy rotate-certs, for a CA with --ca; for a client, etcd-deploy status prints the command',
+      next: `Renew it: ${suggest`rotate-certs`}, for a CA with --ca; for a client, ${suggest`status`} prints the command`,
       warning: [isBelow(1), '10m'],
       critical: [isBelow(3), '10m'],
     },
@@ -42,13 +43,13 @@ export function statusAlerts(cluster: Cluster): Alert[] {
       // A machine that does not answer tells no expiry date, and gets no new certificate.
       name: 'etcdCertificateNotDelivered',
       summary: `the {{ $labels.use }} certificate on ${member} is outdated or cannot be read`,
-      next: 'See the cause with etcd-deploy status, then deliver it: etcd-deploy up',
+      next: `See the cause with ${suggest`status`}, then deliver it: ${suggest`up`}`,
       warning: [`${of('etcd_deploy_certificate_delivered')} == 0`, '1h'],
     },
     {
       name: 'etcdStatusMetricsMissing',
       summary: 'alarms and certificates are not monitored',
-      next: 'Check the cron job that runs etcd-deploy status --metrics, and its node_exporter',
+      next: `Check the cron job that runs ${suggest`status --metrics`}, and its node_exporter`,
       warning: [`label_replace(${isMissing}, "etcd_cluster", "${cluster.name}", "", "")`, '15m'],
     },
     ...maintainAlerts(cluster),
@@ -65,19 +66,19 @@ function maintainAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdMaintainStopped',
       summary: `the schedule of etcd-deploy maintain has not run for ${duration}`,
-      next: 'Check its timer or job; etcd-deploy status names the machine',
+      next: `Check its timer or job; ${suggest`status`} names the machine`,
       warning: [`${age} > 2 * ${of('etcd_deploy_maintain_interval_seconds')} + 60`, '10m'],
     },
     {
       name: 'etcdMaintainTooSlow',
       summary: 'etcd-deploy maintain runs too seldom for the lifetime of the certificates',
-      next: 'Install its timer again: etcd-deploy maintain --install',
+      next: `Install its timer again: ${suggest`maintain --install`}`,
       warning: [`${of('etcd_deploy_maintain_too_slow')} == 1`, '10m'],
     },
     {
       name: 'etcdMaintainFailed',
       summary: 'the last run of etcd-deploy maintain has failed',
-      next: 'Run it, and see the cause: etcd-deploy maintain',
+      next: `Run it, and see the cause: ${suggest`maintain`}`,
       warning: [`${of('etcd_deploy_maintain_failed')} == 1`, '10m'],
     },
   ]
@@ -88,7 +89,7 @@ function backupAlerts(cluster: Cluster): Alert[] {
   if (cluster.backup === undefined) return []
   const { everyS, testS, copyWith } = cluster.backup
   const { lastBackup } = queriesOf(cluster)
-  const next = 'Try it, and see the cause: etcd-deploy backup now'
+  const next = `Try it, and see the cause: ${suggest`backup now`}`
   const notCopied: Alert = {
     name: 'etcdBackupNotCopied',
     summary: `no backup of the last ${ageText(2 * everyS)} was copied to another place`,
@@ -106,13 +107,13 @@ function backupAlerts(cluster: Cluster): Alert[] {
       // A comparison with a series that does not exist never fires.
       name: 'etcdBackupMetricsMissing',
       summary: 'no backup is reported, so there may be none',
-      next: 'Look at etcd-deploy backup list, then check backup.metricsDirectory and the cron job for etcd-deploy status --metrics',
+      next: `Look at ${suggest`backup list`}, then check backup.metricsDirectory and the cron job for ${suggest`status --metrics`}`,
       warning: [`label_replace(absent(${lastBackup('saved')}), "etcd_cluster", "${cluster.name}", "", "")`, '30m'],
     },
     {
       name: 'etcdBackupNotTested',
       summary: `no restore was tested ${testS === undefined ? 'yet' : `in the last ${ageText(2 * testS)}`}`,
-      next: 'Test one: etcd-deploy snapshot test --latest',
+      next: `Test one: ${suggest`snapshot test --latest`}`,
       warning: [
         testS === undefined ? `${lastBackup('tested')} == 0` : `time() - ${lastBackup('tested')} > ${2 * testS}`,
         '2h',

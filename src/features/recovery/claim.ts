@@ -1,3 +1,4 @@
+import { words } from '../../base/suggest.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { claimRules } from '../../observe/claim-rules.ts'
@@ -9,9 +10,9 @@ const backupName = /^\d{4}-\d\d-\d\dT[\w.:-]{1,200}$/
 /** A claim names the chosen data only by its checksum, or by its place on a host. Files of the controller and edits are dropped. */
 export function restorationClaim(name: string) {
   return claimRules(argumentsOf, (args) => {
-    const gone = args.gone.length === 0 ? '' : ` --gone ${[...new Set(args.gone.map((each) => each.name))].join(',')}`
-    if (name === recoverName) return `${name}${gone} --from ${sourceWord(args) ?? 'FILE'}`
-    return `${name} ${args.from ?? 'FILE'}${gone}`
+    const gone = args.gone.length > 0 && words`--gone ${[...new Set(args.gone.map((each) => each.name))].join(',')}`
+    if (name === recoverName) return words`recover ${gone} --from ${sourceWord(args) ?? 'FILE'}`
+    return words`${name.split(' ')} ${args.from ?? 'FILE'} ${gone}`
   })
 }
 
@@ -23,8 +24,8 @@ interface Chosen {
 
 /** The backup or the node that has the data of a recovery. Returns undefined if only a file of the controller has it. */
 export function sourceWord({ survivors, source, onHost }: Chosen): string | undefined {
-  const words = source?.label.split(/[ ,]/) ?? []
-  return words.find((word) => backupName.test(word)) ?? onHost?.host ?? words.find((word) => survivors.includes(word))
+  const parts = source?.label.split(/[ ,]/) ?? []
+  return parts.find((word) => backupName.test(word)) ?? onHost?.host ?? parts.find((word) => survivors.includes(word))
 }
 
 function argumentsOf(is: Values, cluster: Cluster) {

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { Feature } from '../../session/feature.ts'
 import { addRecover, addSnapshotRestore } from './cli.ts'
 import { recoverName, replaceName, restoreName } from './operation-names.ts'
@@ -11,7 +12,7 @@ export const recovery: Feature = {
     [restoreName]: {
       claim: restorationClaim(restoreName),
       formsNewCluster: true,
-      insteadOfAbort: 'end the cluster: etcd-deploy down',
+      insteadOfAbort: () => `end the cluster: ${suggest`down`}`,
     },
     [replaceName]: { claim: restorationClaim(replaceName), formsNewCluster: true, load },
     [recoverName]: { claim: restorationClaim(recoverName), formsNewCluster: true, load },

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { EtcdChange } from '../../desired/state.ts'
 import type { Probe } from '../../engine/playbook.ts'
 import { exitCode } from '../../base/errors.ts'
@@ -17,7 +18,7 @@ export function waitsForBusy({ service }: Cluster, observed: ObservedState): Etc
     const work = answerOf(on, 'busy')?.stdout.trim() ?? ''
     if (work === '') return []
     const what = `wait for the running ${work}`
-    const cancel = `or cancel the backup: etcd-deploy exec --sudo --on ${host} -- systemctl stop ${service.name}-backup`
+    const cancel = `or cancel the backup: ${suggest`exec --sudo --on ${host} -- systemctl stop ${service.name}-backup`}`
     return [
       {
         host,

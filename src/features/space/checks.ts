@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusal, refusalOn, warningOn, type Problem } from '../../engine/problem.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
@@ -14,7 +15,7 @@ export function checkNotCorrupt(observed: ObservedState): Problem[] {
   return refusal({
     message: 'etcd has the alarm CORRUPT: the data of the members differs, so no space is reclaimed',
     tried: 'read the alarms of the cluster',
-    next: 'repair the cluster first: etcd-deploy status lists the steps',
+    next: `repair the cluster first: ${suggest`status`} lists the steps`,
   })
 }
 
@@ -25,8 +26,8 @@ export function checkHasQuorum(cluster: Cluster, observed: ObservedState): Probl
     message: 'too few members are healthy to reclaim space',
     tried: 'count the healthy members',
     next: isAnothers
-      ? 'if another tool has set up the members, convert them first: etcd-deploy adopt --convert'
-      : 'repair the members first: etcd-deploy status shows the cause',
+      ? `if another tool has set up the members, convert them first: ${suggest`adopt --convert`}`
+      : `repair the members first: ${suggest`status`} shows the cause`,
   })
 }
 
@@ -42,7 +43,7 @@ export function checkDefrag(cluster: Cluster, name: NodeName, observed: Observed
   if (!on.files.has(tool))
     return refusalOn(name, {
       message: `${tool} is missing, so the member cannot be defragmented`,
-      next: 'set binaries in the inventory to a complete release of etcd, then: etcd-deploy up',
+      next: `set binaries in the inventory to a complete release of etcd, then: ${suggest`up`}`,
     })
   const { data } = clusterOn(cluster, name).paths
   const freeBytes = 1024 * (on.space.get(data)?.freeKiB ?? Infinity)
@@ -73,10 +74,10 @@ export function leftOutProblems(
               message: `${message}; if it starts by itself, as after a boot, it can raise the alarm NOSPACE for the whole cluster`,
               next: [
                 'once its host answers, run the same command again',
-                `or, if it stays away for long: etcd-deploy member remove ${name}`,
+                `or, if it stays away for long: ${suggest`member remove ${name}`}`,
               ],
             }
-          : { message, next: 'find the cause with etcd-deploy status, then run the same command again' },
+          : { message, next: `find the cause with ${suggest`status`}, then run the same command again` },
       ),
     )
 }

@@ -5,6 +5,7 @@ import { observeCompactor } from '../../observe/compactor.ts'
 import { observeWires } from '../../observe/network/tls-endpoints.ts'
 import { reachedHosts } from '../../observe/state.ts'
 import { observeMembers } from '../../session/found/observe-members.ts'
+import { jsonText } from '../../ui/json.ts'
 import { readListing } from '../backups/api.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
@@ -29,7 +30,7 @@ export async function space(options: SpaceOptions): Promise<ExitCode> {
       colors: await colorsOf('stdout'),
       ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }),
     }
-    session.answer(`${options.json === true ? JSON.stringify(found) : spaceText(found, style)}\n`)
+    session.answer(`${options.json === true ? jsonText(found) : spaceText(found, style)}\n`)
     return found.outOfSpace || found.silent.length > 0 ? exitCode.failed : exitCode.done
   })
 }

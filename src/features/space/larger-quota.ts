@@ -1,4 +1,5 @@
 import { refusedError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { quotaOf } from '../../etcd/quota.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { editInventory, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
@@ -30,13 +31,13 @@ export async function offerLargerQuota(session: Session, full: readonly Database
   const refusal = (first: string) =>
     refusedError({
       ...facts,
-      next: [first, 'or delete keys, and run the same command again; to find the largest: etcd-deploy space --keys'],
+      next: [first, `or delete keys, and run the same command again; to find the largest: ${suggest`space --keys`}`],
     })
   const confirm = (action: string): Promise<void> =>
     confirmedOr(
       ask,
       { question: `The present keys alone fill the quota. Do you want to ${action}?`, flag: '--yes' },
-      refusal(`to ${action}: etcd-deploy space --reclaim --yes`),
+      refusal(`to ${action}: ${suggest`space --reclaim --yes`}`),
     )
   if (hasRoom(cluster)) {
     await confirm('restart the members with the larger quota of the inventory')

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { Emit } from '../../engine/events.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
@@ -134,7 +135,7 @@ async function clearAlarm(run: Reclaiming, observed: ObservedState): Promise<Obs
   throw new DeployError({
     message: 'the alarm NOSPACE is still active, or clients have filled the quota again',
     tried: 'clear the alarm',
-    next: ['find the keys that take the space: etcd-deploy space --keys', 'then run the same command again'],
+    next: [`find the keys that take the space: ${suggest`space --keys`}`, 'then run the same command again'],
   })
 }
 
@@ -180,7 +181,7 @@ function report(
       message: isNearlyFull
         ? 'the data still takes more than 80 % of the quota'
         : 'so little of the quota is left that a few writes beside large values can fill it',
-      next: ['set a larger quota-backend-bytes in the inventory, or find keys to delete: etcd-deploy space --keys'],
+      next: [`set a larger quota-backend-bytes in the inventory, or find keys to delete: ${suggest`space --keys`}`],
     })
-  if (compactor === 'none') emit({ type: 'warning', message: 'the history will grow again', next: [retentionAdvice] })
+  if (compactor === 'none') emit({ type: 'warning', message: 'the history will grow again', next: [retentionAdvice()] })
 }

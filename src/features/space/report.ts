@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { retentionAdvice, type Compactor } from '../../observe/compactor.ts'
 import { table } from '../../ui/table.ts'
 import { cleanLine } from '../../ui/text.ts'
@@ -66,24 +67,26 @@ function keysText({ backup, revision, prefixes }: KeysJson, style: TableStyle): 
 }
 
 function remarks({ members, outOfSpace, compactedBy, backupsUnread }: SpaceJson): string[] {
-  const lines = [compaction[compactedBy]]
+  const lines = [compactionText(compactedBy)]
   if (members.some(({ growthBytesPerDay }) => growthBytesPerDay === null))
     lines.push(
       backupsUnread
         ? `The growth is unknown, and the backups on ${backupsUnread.join(', ')} could not be read.`
         : "The growth is unknown until a host has backups that are an hour apart (backup: { every: '6h' } in the inventory).",
     )
-  if (outOfSpace) lines.push('The alarm NOSPACE stops all writes. To end it: etcd-deploy space --reclaim')
+  if (outOfSpace) lines.push(`The alarm NOSPACE stops all writes. To end it: ${suggest`space --reclaim`}`)
   else if (members.some(({ fragmented }) => fragmented))
-    lines.push('To return the unused space to the disk: etcd-deploy space --reclaim')
+    lines.push(`To return the unused space to the disk: ${suggest`space --reclaim`}`)
   return lines
 }
 
-const compaction: Record<Compactor, string> = {
-  etcd: 'etcd compacts the history by itself.',
-  'kube-apiserver': 'kube-apiserver compacts the history.',
-  none: `Neither etcd nor kube-apiserver compacts the history: ${retentionAdvice}`,
-  unknown: 'It is unknown whether the history is compacted, as no member has answered.',
+function compactionText(compactor: Compactor): string {
+  return {
+    etcd: 'etcd compacts the history by itself.',
+    'kube-apiserver': 'kube-apiserver compacts the history.',
+    none: `Neither etcd nor kube-apiserver compacts the history: ${retentionAdvice()}`,
+    unknown: 'It is unknown whether the history is compacted, as no member has answered.',
+  }[compactor]
 }
 
 function columns(...titles: string[]): Parameters<typeof table>[0] {

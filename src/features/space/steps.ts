@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { withoutAlarms } from '../../observe/active-alarms.ts'
 import type { EtcdChange, EtcdStep } from '../../desired/state.ts'
 import { layoutOf } from '../../etcd/layout.ts'
@@ -102,7 +103,7 @@ export const disarm: EtcdStep = {
           message: 'the cluster still rejects writes',
           tried: 'clear the alarm NOSPACE, and grant a lease',
           answered: stderr,
-          next: ['find the cause: etcd-deploy status', 'then run the same command again'],
+          next: [`find the cause: ${suggest`status`}`, 'then run the same command again'],
         }),
       },
     ]

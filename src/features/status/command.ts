@@ -1,4 +1,5 @@
 import type { ExitCode } from '../../base/errors.ts'
+import { jsonText } from '../../ui/json.ts'
 import { readStatus } from './read.ts'
 import { statusOf } from './evaluate.ts'
 import { colorsOf } from '../../ui/colors.ts'
@@ -16,7 +17,7 @@ export function status(options: StatusOptions): Promise<ExitCode> {
     const sections = await loadSections()
     const observed = statusOf(await deepened(session, options, reading), sections)
     const { stdout } = process
-    if (options.json === true) session.answer(`${JSON.stringify(observed)}\n`)
+    if (options.json === true) session.answer(`${jsonText(observed)}\n`)
     else {
       const colors = await colorsOf('stdout')
       session.answer(`${statusText(observed, { colors, columns: stdout.columns ?? 100 }, sections)}\n`)

@@ -1,5 +1,6 @@
 import { basename } from 'node:path/posix'
 import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { Health } from './model.ts'
 import { isLeaderless } from '../../observe/members.ts'
@@ -37,7 +38,7 @@ function verdict(member: MemberReading): Verdict {
   if (diagnosis !== undefined && member.host.unit.active !== 'inactive')
     return { ...judged, trouble: diagnosis.reason, next: [diagnosis.next] }
   return judged.health === 'unhealthy' && member.hasQuorum
-    ? { ...judged, next: [`etcd-deploy restart --on ${member.name}`] }
+    ? { ...judged, next: [suggest`restart --on ${member.name}`] }
     : judged
 }
 
@@ -68,7 +69,7 @@ function judgeHost(host: NonNullable<MemberReading['host']>, { status }: MemberR
   if (unit.isMasked === true)
     return {
       health: 'stopped',
-      trouble: 'its unit is masked, so that it cannot start; etcd-deploy up removes the mask',
+      trouble: `its unit is masked, so that it cannot start; ${suggest`up`} removes the mask`,
     }
   if (!unit.loaded) return { health: 'stopped', trouble: 'etcd is not installed on this host' }
   if (unit.active === 'activating' && unit.sub === 'auto-restart')
@@ -78,7 +79,7 @@ function judgeHost(host: NonNullable<MemberReading['host']>, { status }: MemberR
   if (unit.active === 'activating') return { health: 'starting', trouble: 'it is waiting for its peers' }
   if (process === undefined) {
     const result = unit.result === '' || unit.result === 'success' ? '' : `: ${unit.result}`
-    const next = unit.active === 'failed' ? '' : '; start it with: etcd-deploy start'
+    const next = unit.active === 'failed' ? '' : `; start it with: ${suggest`start`}`
     return {
       health: 'stopped',
       trouble: `${unit.active === 'failed' ? 'it has failed' : 'it does not run'}${result}${restarts}${next}`,

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { MemberMetrics } from '../../etcd/metrics.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'
 import type { StatusReading } from './reading.ts'
@@ -12,7 +13,7 @@ export async function historyWarnings(
   const { retentionAdvice, observeCompactor } = await import('../../observe/compactor.ts')
   if ((await observeCompactor(context, observed).catch(() => 'unknown')) !== 'none') return []
   const message = 'the history of the keys grows until it fills the quota, as neither etcd nor a client compacts it'
-  return [{ host: undefined, message, next: [retentionAdvice, 'to free the space now: etcd-deploy space --reclaim'] }]
+  return [{ host: undefined, message, next: [retentionAdvice(), `to free the space now: ${suggest`space --reclaim`}`] }]
 }
 
 type History = Pick<MemberMetrics, 'history' | 'dbSizeInUseBytes' | 'quotaBytes'>

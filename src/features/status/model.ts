@@ -1,3 +1,4 @@
+import type { Suggesting } from '../../base/suggest.ts'
 import type { ClientCertificateStatus, DeliveryStatus } from '../clients/api.ts'
 import type { AlarmStatus, ClusterAlarm } from '../../observe/cluster-alarms.ts'
 import type { Integrity } from '../../observe/integrity/compare-hashes.ts'
@@ -93,7 +94,7 @@ export interface QuorumStatus {
   survives: number
 }
 
-export interface MemberStatus {
+export interface MemberStatus extends Suggesting {
   name: string
   /** Hexadecimal. */
   id: string | null
@@ -131,7 +132,7 @@ export interface BrokenLink {
   otherWay: boolean | null
 }
 
-export interface OperationStatus {
+export interface OperationStatus extends Suggesting {
   name: string
   finish: string
   /** The command that cancels the operation if it has changed nothing yet. Null if it cannot be cancelled. */

@@ -1,4 +1,5 @@
 import { traitsOf } from '../../engine/operation-traits.ts'
+import { finishCommand } from '../../engine/operation.ts'
 import { reachedHosts } from '../../observe/state.ts'
 import { abortLine, unfinishedOperation } from '../../preflight/unfinished.ts'
 import { progressOf } from '../../session/operation/registry.ts'
@@ -9,12 +10,12 @@ export function operationStatus(reading: StatusReading): OperationStatus | null 
   const { observed, operation: local, progress, runBy } = reading
   const operation = unfinishedOperation(observed, local)
   if (operation === undefined) return null
-  const { name, finish, since, controller } = operation
+  const { name, since, controller } = operation
   const holders = reachedHosts(observed).filter(([, on]) => on.operation !== undefined)
   const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
   return {
     name,
-    finish,
+    finish: finishCommand(operation),
     abort: reading.isTooLateToAbort === true ? null : (abortLine(operation) ?? null),
     since,
     controller,

@@ -1,5 +1,6 @@
 import { DeployError, warningOf } from '../../base/errors.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { suggest } from '../../base/suggest.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { starterText } from '../../etcd/found-member.ts'
 import { layoutOf } from '../../etcd/layout.ts'
@@ -151,7 +152,7 @@ function notConverted(observed: ObservedState): ObservedDrift | undefined {
     on.found === undefined ? [] : [`${name} runs ${starterText(on.found.starter)}`],
   )
   if (found.length === 0) return undefined
-  return { kind: 'not-seen', why: `${found.join(', ')}; to convert the members: etcd-deploy adopt --convert` }
+  return { kind: 'not-seen', why: `${found.join(', ')}; to convert the members: ${suggest`adopt --convert`}` }
 }
 
 /** Returns undefined if the desired state cannot be computed. The drift then contains the reason. */

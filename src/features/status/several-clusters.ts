@@ -1,4 +1,5 @@
 import { exitCode, usageError, type ExitCode } from '../../base/errors.ts'
+import { suggestingFor } from '../../base/suggest.ts'
 import type { Emit } from '../../engine/events.ts'
 import { attempts } from '../../host/attempts.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -10,7 +11,7 @@ import { statusOf } from './evaluate.ts'
 import { clustersText, type ClusterAnswer } from './text/clusters-text.ts'
 import { colorsOf } from '../../ui/colors.ts'
 import { errorJson } from '../../ui/errors.ts'
-import type { ErrorLine } from '../../ui/json.ts'
+import { jsonText, type ErrorLine } from '../../ui/json.ts'
 import { openRenderer } from '../../ui/renderer.ts'
 import { closeAll, connectToMembers, type Connecting } from '../../session/connect.ts'
 import type { CommonOptions } from '../../session/options.ts'
@@ -36,7 +37,7 @@ export async function statusOfSeveral(
   const waiting = files.entries()
   const work = async (): Promise<void> => {
     for (const [index, file] of waiting)
-      answers[index] = await statusIn(file, connecting, renderer.emit).then(
+      answers[index] = await suggestingFor(file, () => statusIn(file, connecting, renderer.emit)).then(
         (status): ClusterAnswer => ({ inventory: file, status }),
         (error: unknown): ClusterAnswer => ({ inventory: file, error: errorJson(error) }),
       )
@@ -87,7 +88,7 @@ function jsonOf(answer: ClusterAnswer): string {
     'status' in answer
       ? { ...answer.status, inventory }
       : { v: 1, time: new Date().toISOString(), type: 'error', error: answer.error, inventory }
-  return `${JSON.stringify(line)}\n`
+  return `${jsonText(line)}\n`
 }
 
 export function refuseSeveral({ inventory, watch }: CommonOptions & { watch?: string | true }): void {

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { countOf, slowOperations } from '../../observe/disk/latency.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'
 import type { StatusReading } from './reading.ts'
@@ -14,9 +15,11 @@ export async function readSlowDisks(
     const { readHardware } = await import('../../observe/disk/hardware.ts')
     const { slowDisk } = await import('../../preflight/slow-disk.ts')
     const found = slowDisk(disk, await readHardware(context, host).catch(() => undefined))
-    return found === undefined ? [] : [{ host, ...found, next: [...found.next, measureNow] }]
+    return found === undefined ? [] : [{ host, ...found, next: [...found.next, measureNow()] }]
   })
   return (await Promise.all(warnings)).flat()
 }
 
-const measureNow = 'these figures count from the start of the member; for the present ones: etcd-deploy check'
+function measureNow(): string {
+  return `these figures count from the start of the member; for the present ones: ${suggest`check`}`
+}

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { exitCode, usageError } from '../../base/errors.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { timeoutMs } from '../../inventory/duration.ts'
+import { jsonText } from '../../ui/json.ts'
 import type { ClusterStatus } from './model.ts'
 import { readStatus } from './read.ts'
 import { statusOf } from './evaluate.ts'
@@ -109,7 +110,7 @@ async function openView(
     status(status) {
       if (before !== undefined && !hasChanged(before, status)) return undefined
       before = status
-      return write('stdout', json === true ? `${JSON.stringify(status)}\n` : `${status.time}\n${text(status)}\n\n`)
+      return write('stdout', json === true ? `${jsonText(status)}\n` : `${status.time}\n${text(status)}\n\n`)
     },
     close: () => {},
   }

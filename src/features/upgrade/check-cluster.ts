@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { runScript } from '../../engine/run-script.ts'
@@ -26,14 +27,17 @@ export async function checkAuth(
   const script = { text: asNobody, args: memberAccess(cluster, node) }
   const output = await outputOf(context, node.name, script, 'check whether authentication is enabled')
   if (output === 'allowed\n') return []
-  const command = cluster.auth === undefined ? 'etcdctl' : 'etcd-deploy'
+  const [enable, disable] =
+    cluster.auth === undefined
+      ? ['etcdctl auth enable', 'etcdctl auth disable']
+      : [suggest`auth enable`, suggest`auth disable`]
   if (output === 'allowed, with root\n') {
     const message = 'etcd has users, but its authentication is off, and stays off after the upgrade'
     context.emit({
       type: 'warning',
       code: 'auth-off',
       message,
-      next: [`turn it on afterwards: ${command} auth enable`],
+      next: [`turn it on afterwards: ${enable}`],
     })
     return []
   }
@@ -42,14 +46,14 @@ export async function checkAuth(
       message: `it is unknown whether authentication is enabled, with which etcd cannot be upgraded from ${from} to ${to}`,
       tried: 'read a key',
       answered: output,
-      next: 'check the member with etcd-deploy status, then run the same command again',
+      next: `check the member with ${suggest`status`}, then run the same command again`,
     })
   return refusalOn(node.name, {
     message: `etcd cannot be upgraded from ${from} to ${to} with authentication enabled`,
     tried: 'read as an unknown user',
     next: [
-      `disable it for the time of the upgrade, as the etcd user root: ${command} auth disable`,
-      `then run this command again, and afterwards: ${command} auth enable`,
+      `disable it for the time of the upgrade, as the etcd user root: ${disable}`,
+      `then run this command again, and afterwards: ${enable}`,
     ],
   })
 }
@@ -69,7 +73,7 @@ export async function checkAlarms(
   return refusalOn(node.name, {
     message: `etcd has an active alarm: ${[...new Set(alarms.map(({ kind }) => kind))].join(', ')}`,
     tried: 'etcdctl alarm list',
-    next: 'see the steps to clear it with: etcd-deploy status',
+    next: `see the steps to clear it with: ${suggest`status`}`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusal, refusalOn, warningOn, type Problem } from '../../engine/problem.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { needsDowngrade, needsFreshSnapshots, refuseStep } from '../../etcd/releases/upgrade-rules.ts'
@@ -25,7 +26,7 @@ export function checkOutdated({ file, version }: Cluster, observed: ObservedStat
     return refusalOn(host, {
       message: `etcd ${running} runs here, which is newer than ${version}`,
       tried: `compare with the version in ${file}`,
-      next: [`if the inventory is outdated, set version: '${running}'`, `or downgrade: etcd-deploy upgrade ${version}`],
+      next: [`if the inventory is outdated, set version: '${running}'`, `or downgrade: ${suggest`upgrade ${version}`}`],
     })
   })
 }
@@ -48,12 +49,12 @@ function checkHealth(cluster: Cluster, observed: ObservedState): Problem[] {
     ...down.map(({ name }) => ({
       host: name,
       message: 'the member is not healthy, but an upgrade needs all members',
-      next: 'see the cause with: etcd-deploy status',
+      next: `see the cause with: ${suggest`status`}`,
     })),
     ...learners(cluster, observed).map((name) => ({
       host: name,
       message: 'it is still a learner, but an upgrade needs all members as voters',
-      next: `finish adding it: etcd-deploy member add ${name}`,
+      next: `finish adding it: ${suggest`member add ${name}`}`,
     })),
   ].flatMap((facts) => refusal({ ...facts, tried: 'read through every member' }))
 }
@@ -71,7 +72,7 @@ function v2Enabled(cluster: Cluster, observed: ObservedState): Problem[] {
       ...(keys.length > 0 && { answered: `keys of the v2 API: ${v2KeysText(keys)}` }),
       next: [
         `move all v2 keys to v3, delete them in v2, and remove enable-v2 from the settings (with version: '${from}' in the inventory)`,
-        'then run etcd-deploy up, and this command again',
+        `then run ${suggest`up`}, and this command again`,
       ],
     })
   })
@@ -95,7 +96,7 @@ export function checkInstalled(cluster: Cluster, observed: ObservedState): Probl
           ...(installed === running
             ? []
             : [`first reinstall the package of ${running} on the host, before the member restarts`]),
-          `let etcd-deploy install the binaries: remove \`binaries\` from the inventory, set version: '${running}', run etcd-deploy up, then this command again`,
+          `let etcd-deploy install the binaries: remove \`binaries\` from the inventory, set version: '${running}', run ${suggest`up`}, then this command again`,
         ],
       })
     if (installed === version) return []

@@ -1,5 +1,6 @@
 import { refusedError, type ExitCode } from '../../base/errors.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
+import { suggest } from '../../base/suggest.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { bringBinaries } from '../../desired/fetch-binaries.ts'
@@ -17,7 +18,6 @@ import { abortLine } from '../../preflight/unfinished.ts'
 import { releaseProblems } from '../../preflight/releases/problems.ts'
 import { confirmQuorumImpact } from '../../session/confirm.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
-import { namedInventory } from '../../session/options.ts'
 import { refuseEarly } from '../../session/preflight-run.ts'
 import {
   runOperation,
@@ -82,7 +82,7 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
           session,
           [...new Set(releases)].flatMap((release) => checkPath(release, asked.version)),
         )
-      return { finish: `etcd-deploy upgrade${namedInventory(options)}` }
+      return { finish: suggest`upgrade` }
     },
     cancellation: {
       probes: [upgradeProbe],
@@ -112,7 +112,7 @@ async function decide(
   const desired =
     asked === undefined ? session : { ...session, cluster: { ...asked, nodes: asked.nodes.filter(isMember) } }
   refuse(session, releaseProblems(desired.cluster.version))
-  const record = own === undefined ? newRecord(desired, options, found) : await resumed(session, own, asked, observed)
+  const record = own === undefined ? newRecord(desired, found) : await resumed(session, own, asked, observed)
   if (record !== undefined) return planOf(session, desired, options, { ...found, record, isNamed: asked !== undefined })
   await refuseEarly(desired, observed, { ...upgrading, operation: allowed() })
   await editRelease(session, desired.cluster.version)
@@ -120,14 +120,10 @@ async function decide(
   return undefined
 }
 
-function newRecord(
-  { cluster }: Session,
-  options: OperationOptions,
-  { observed, suspended }: Found,
-): OperationRecord | undefined {
+function newRecord({ cluster }: Session, { observed, suspended }: Found): OperationRecord | undefined {
   const way = wayTo(cluster, observed)
   if (way === undefined) return undefined
-  const finish = `etcd-deploy upgrade${namedInventory(options)}`
+  const finish = suggest`upgrade`
   return beginOperation({ name: operationName, args: wayArguments(way), finish }, suspended)
 }
 
@@ -147,9 +143,9 @@ async function resumed(
       message: `an upgrade to ${way.to} is unfinished, but ${session.cluster.file} has version ${session.cluster.version}`,
       tried: 'compare the operation record with the inventory',
       next: [
-        `to resume it: etcd-deploy upgrade ${way.to}`,
+        `to resume it: ${suggest`upgrade ${way.to}`}`,
         `to cancel it if no member runs ${way.to} yet: ${abortLine(recorded)}`,
-        `to roll back: etcd-deploy upgrade ${session.cluster.version}`,
+        `to roll back: ${suggest`upgrade ${session.cluster.version}`}`,
       ],
     })
   if (asked === undefined || asked.version === way.to) return recorded
@@ -161,8 +157,8 @@ async function resumed(
     tried: `upgrade to ${asked.version} instead`,
     answered: `no reachable member still runs the minor version of ${way.from}, or ${asked.version} has another minor version than both`,
     next: [
-      `finish it first: ${recorded.finish}`,
-      'if a member cannot run the new release: etcd-deploy member remove NODE, and add it again after the upgrade',
+      `finish it first: ${finishCommand(recorded)}`,
+      `if a member cannot run the new release: ${suggest`member remove NODE`}, and add it again after the upgrade`,
     ],
   })
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { EtcdStage, EtcdStep } from '../../desired/state.ts'
 import type { EndpointStatus } from '../../etcd/etcdctl-output.ts'
 import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
@@ -44,7 +45,7 @@ export const enableDowngrade: EtcdStep = {
           message: `etcd rejects the downgrade to ${series}`,
           tried: `etcdctl downgrade validate ${series}, then etcdctl downgrade enable ${series}`,
           answered: stderr.trim(),
-          next: ['to resume after fixing the cause: etcd-deploy upgrade', 'to cancel: etcd-deploy upgrade --abort'],
+          next: [`to resume after fixing the cause: ${suggest`upgrade`}`, `to cancel: ${suggest`upgrade --abort`}`],
         }),
         predict: (before) => withTarget(before, `${series}.0`),
       },
@@ -73,9 +74,9 @@ export const awaitStorageVersion: EtcdStep = {
             tried: 'etcdctl endpoint status, for a minute',
             answered: stderr.trim(),
             next: [
-              'the leader must reach every member: etcd-deploy status',
-              'to resume: etcd-deploy upgrade',
-              `to cancel the downgrade, which you can then begin again: etcd-deploy upgrade ${status.version}`,
+              `the leader must reach every member: ${suggest`status`}`,
+              `to resume: ${suggest`upgrade`}`,
+              `to cancel the downgrade, which you can then begin again: ${suggest`upgrade ${status.version}`}`,
             ],
           }),
           after: (now) => withStatus(now, { storageVersion }),

@@ -1,3 +1,4 @@
+import { words } from '../../base/suggest.ts'
 import type { Feature } from '../../session/feature.ts'
 import { addUpgrade } from './cli.ts'
 import { claimRules } from '../../observe/claim-rules.ts'
@@ -16,7 +17,7 @@ export const upgrade: Feature = {
             past: is.matching(/^\d{1,20}$/).optional(),
             downgrade: is.literal(['begun', 'cancelled']).optional(),
           }),
-        ({ to }) => `upgrade ${to}`,
+        ({ to }) => words`upgrade ${to}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedUpgrade,
     },

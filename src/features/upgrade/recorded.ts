@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import { releaseOf, wayRecorded } from './upgrade-path.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
@@ -18,7 +19,7 @@ export const recordedUpgrade = {
 
 function upgradeOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
   const { from, to, downgrade } = wayRecorded(operation)
-  const next = [finishLine(operation), `or roll back: etcd-deploy upgrade ${from}`]
+  const next = [finishLine(operation), `or roll back: ${suggest`upgrade ${from}`}`]
   if (downgrade === 'begun' && reachedHosts(observed).some(([, { etcd }]) => etcd?.status?.downgradeTo !== undefined))
     return { kind: 'changed', why: 'etcd has enabled the downgrade', next }
   return progressOnHosts(

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
@@ -134,14 +135,14 @@ function withRelease(
       const others = isAlone
         ? []
         : [
-            `if it cannot run this release: etcd-deploy member remove ${host}, etcd-deploy upgrade, etcd-deploy member add ${host}`,
+            `if it cannot run this release: ${suggest`member remove ${host}`}, ${suggest`upgrade`}, ${suggest`member add ${host}`}`,
           ]
-      const back = oldRelease === undefined ? [] : [`to roll back all members: etcd-deploy upgrade ${oldRelease}`]
+      const back = oldRelease === undefined ? [] : [`to roll back all members: ${suggest`upgrade ${oldRelease}`}`]
       return {
         ...facts,
         next: [
           ...[facts.next ?? []].flat(),
-          'to resume after fixing the cause: etcd-deploy upgrade',
+          `to resume after fixing the cause: ${suggest`upgrade`}`,
           ...(isOneWay && !isBack ? others : back),
         ],
       }

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { EtcdStep } from '../../desired/state.ts'
 import { releaseOf, type UpgradePath } from './upgrade-path.ts'
 import { hostOf } from '../../engine/observe.ts'
@@ -80,7 +81,7 @@ export function stopAtV2Content(past: bigint): EtcdStep {
             message: `its data still contains keys, users or roles of the v2 API, with which etcd ${to} does not start`,
             tried: 'search the new snapshot of its log',
             answered: v2KeysText(on.upgrade?.v2Content ?? []),
-            next: [`roll back first: etcd-deploy upgrade ${from}`, ...waysToDelete(from, to)],
+            next: [`roll back first: ${suggest`upgrade ${from}`}`, ...waysToDelete(from, to)],
             exitCode: exitCode.refused,
           }),
           after: ({ upgrade }) => ({ upgrade: upgrade && { ...upgrade, v2Content: [] } }),
@@ -95,9 +96,9 @@ export function hasV2Content(cluster: Cluster, on: ReachedHost): boolean {
 
 function waysToDelete(from: string, to: string): string[] {
   return [
-    `set 'enable-v2': true in the settings (with version: '${from}' in the inventory), and run etcd-deploy up`,
+    `set 'enable-v2': true in the settings (with version: '${from}' in the inventory), and run ${suggest`up`}`,
     'delete them as "Keys of the v2 API" in docs/upgrades.md shows',
-    `remove enable-v2, run etcd-deploy up, then: etcd-deploy upgrade ${to}`,
+    `remove enable-v2, run ${suggest`up`}, then: ${suggest`upgrade ${to}`}`,
   ]
 }
 

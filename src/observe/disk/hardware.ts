@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { DeployError } from '../../base/errors.ts'
 import { runScript } from '../../engine/run-script.ts'
@@ -37,7 +38,7 @@ export async function readHardware(
     timeoutMs: 15_000,
   })
   if (code === 0) return parseHardware(stdout)
-  const next = `check the file system: etcd-deploy exec --sudo --on ${host} -- df ${data}`
+  const next = `check the file system: ${suggest`exec --sudo --on ${host} -- df ${data}`}`
   throw new DeployError({ host, message: 'its hardware cannot be read', tried: what, answered: stderr, next })
 }
 

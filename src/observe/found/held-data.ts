@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { walDirOf } from '../../etcd/layout.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
@@ -13,7 +14,7 @@ export function checkConverted(cluster: Cluster, name: NodeName, on: ReachedHost
     message: `the member still runs as another tool has set it up, ${nameOf(other)}`,
     tried: 'look for processes that are called etcd or use our data directory',
     next: [
-      'let etcd-deploy manage it: etcd-deploy adopt --convert',
+      `let etcd-deploy manage it: ${suggest`adopt --convert`}`,
       'or, if this is another cluster: set other ports, other paths and another service.name in the inventory',
     ],
   })

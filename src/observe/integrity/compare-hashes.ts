@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 
 export interface Hashes {
@@ -71,14 +72,14 @@ function noDifference(missing: readonly string[]): Finding {
 
 /** A new member may get the data of any other, so only one that differs may remain for `member replace`. */
 function minority(names: readonly string[]): Finding {
-  const [first, ...rest] = names
+  const [first = 'NODE', ...rest] = names
   return {
     verdict: 'differs',
     message: `the data of ${names.join(', ')} differs from that of the majority`,
     next: [
-      ...rest.map((name) => `etcd-deploy member remove ${name}`),
-      `etcd-deploy member replace ${first}`,
-      ...rest.map((name) => `write ${name} into the inventory again, then: etcd-deploy member add ${name}`),
+      ...rest.map((name) => suggest`member remove ${name}`),
+      suggest`member replace ${first}`,
+      ...rest.map((name) => `write ${name} into the inventory again, then: ${suggest`member add ${name}`}`),
     ],
   }
 }
@@ -95,5 +96,5 @@ function noMajority(missing: readonly string[]): Finding {
 }
 
 function compareAgain(missing: readonly string[]): string[] {
-  return missing.length === 0 ? [] : [`repair ${missing.join(', ')}, then compare again: etcd-deploy status --deep`]
+  return missing.length === 0 ? [] : [`repair ${missing.join(', ')}, then compare again: ${suggest`status --deep`}`]
 }

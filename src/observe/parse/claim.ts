@@ -1,3 +1,4 @@
+import { suggestAsIs } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { claimRulesOf } from '../claim-rules.ts'
@@ -44,7 +45,7 @@ function claimOf(cluster: Cluster, value: unknown, level: number): OperationReco
   return {
     name: record.name,
     args: { ...args, ...(replaced && { replaced }) },
-    finish: `etcd-deploy ${rules.command(args)}`,
+    finish: suggestAsIs`${rules.command(args)}`,
     since: record.since,
     controller: record.controller,
     // A host cannot prove that the user has read the instructions of a pause.

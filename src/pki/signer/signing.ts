@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { refusedError, type DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Signer } from '../../inventory/model.ts'
 import type { KeyPair } from '../ca.ts'
 import { matchesKey, type Certificate } from '../certificate.ts'
@@ -207,7 +208,7 @@ function refuseUnusable(
       code: 'signer-differs',
       message: `no certificate for ${all.map(labelOf).join(', ')}: the cluster uses the CA "${subject}", but the inventory names ${named === undefined ? 'no signer' : `"${named.certificate.subject}"`}`,
       next: [
-        'move the cluster to the CA of the inventory: etcd-deploy rotate-certs --ca',
+        `move the cluster to the CA of the inventory: ${suggest`rotate-certs --ca`}`,
         'or set tls.signer to the CA in use',
       ],
     })
@@ -220,7 +221,7 @@ function refuseUnusable(
     throw refusedError({
       code: 'ca-unfit',
       message: reason,
-      next: 'set tls.signer.ca to another CA; then, if the cluster is running: etcd-deploy rotate-certs --ca',
+      next: `set tls.signer.ca to another CA; then, if the cluster is running: ${suggest`rotate-certs --ca`}`,
     })
   const servers = all.filter(({ kind }) => kind === 'server')
   const judge = (path: readonly Certificate[]) => [
@@ -236,8 +237,8 @@ function stillRequested(lacking: readonly WantedLeaf[]): DeployError {
     code: 'certificates-requested',
     message: `paused until the CA has signed these requests: ${lacking.map(labelOf).join(', ')}`,
     next: [
-      'write the requests, and give them to the CA: etcd-deploy certs request --out DIR',
-      'take its answers: etcd-deploy certs accept FILES',
+      `write the requests, and give them to the CA: ${suggest`certs request --out DIR`}`,
+      `take its answers: ${suggest`certs accept FILES`}`,
       'then run the same command again',
     ],
   })

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { isLoopback } from '../../etcd/urls.ts'
 import { isAddress } from '../../inventory/address.ts'
@@ -25,7 +26,7 @@ export function checkMembersReachable(cluster: Cluster, name: NodeName, observed
           code: 'member-at-loopback',
           message: `${member.name} is at ${member.peer.address}, where ${name} cannot reach it`,
           tried: 'compare the addresses in the inventory',
-          next: `etcd-deploy change-ip ${member.name} ${addressOutside(member, observed)}`,
+          next: suggest`change-ip ${member.name} ${addressOutside(member, observed)}`,
         })
       : [],
   )

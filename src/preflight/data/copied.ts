@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { isAt } from '../../observe/match-members.ts'
@@ -23,7 +24,7 @@ export function checkCopiedData(cluster: Cluster, observed: ObservedState): Prob
       code: 'data-copied',
       message: `${node.name} has a copy of ${owner.name}'s data, with which it cannot be a member`,
       tried: 'read the member ID in the data',
-      next: `let it copy the data of the cluster as a new member: etcd-deploy member replace ${node.name}`,
+      next: `let it copy the data of the cluster as a new member: ${suggest`member replace ${node.name}`}`,
     })
   })
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { walDirOf } from '../../etcd/layout.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
@@ -33,7 +34,7 @@ export function checkDeletedData(cluster: Cluster, observed: ObservedState, amon
     message: `the data in ${folders.all.join(' or ')} was deleted while the member runs: it still serves, but its data is lost as soon as its process ends`,
     tried: `compare the files that etcd has open with ${folders.data.join(' or ')}`,
     next: [
-      'save the data now, before any restart: etcd-deploy snapshot save FILE (without its directories, etcd ends by itself within 30 s)',
+      `save the data now, before any restart: ${suggest`snapshot save FILE`} (without its directories, etcd ends by itself within 30 s)`,
       ...waysOn(cluster, hosts, observed),
     ],
   })
@@ -47,10 +48,10 @@ function waysOn(cluster: Cluster, hosts: readonly NodeName[], observed: Observed
   if (canReplace)
     return [
       `then rebuild ${hosts.length === 1 ? 'the member' : 'the members, one after the other'}, while the cluster serves:`,
-      ...hosts.map((host) => `  etcd-deploy member replace ${host}`),
+      ...hosts.map((host) => `  ${suggest`member replace ${host}`}`),
     ]
   return [
     'then start a new cluster from that snapshot, which loses later writes, so stop the clients first:',
-    '  etcd-deploy snapshot restore --replace FILE',
+    `  ${suggest`snapshot restore --replace FILE`}`,
   ]
 }

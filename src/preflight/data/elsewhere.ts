@@ -1,3 +1,4 @@
+import { suggest, words } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
@@ -67,7 +68,7 @@ function elsewhere(
   const restore =
     is === undefined ? `remove ${keysNow} from the inventory again` : `restore ${ownKeys} in the inventory: '${is}'`
   // The present paths are the word of these hosts, so no other host may get the command.
-  const on = differ || hosts.length < cluster.nodes.length ? `--on ${hosts.join(',')} ` : ''
+  const on = differ || hosts.length < cluster.nodes.length ? words`--on ${hosts.join(',')}` : []
   const line = `[ "$(systemctl show -p MainPID ${service.name})" = MainPID=0 ] && ${moves(now, { data, wal }).join(' && ')}`
   return refusalOn(hosts.join(', '), {
     code: 'data-path-changed',
@@ -77,9 +78,9 @@ function elsewhere(
       ? [
           restore,
           'or move the data while the cluster is stopped, with these commands:',
-          '  etcd-deploy stop --allow-downtime',
-          `  etcd-deploy exec --sudo ${on}-- sh -c '${line}'`,
-          '  etcd-deploy up',
+          `  ${suggest`stop --allow-downtime`}`,
+          `  ${suggest`exec --sudo ${on} -- sh -c ${line}`}`,
+          `  ${suggest`up`}`,
         ]
       : [restore],
   })

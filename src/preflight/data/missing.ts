@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
@@ -36,7 +37,7 @@ export function dataGone(
             // If other members are healthy, an earlier member has left this directory.
             ...(reachedHosts(observed).some(([, on]) => isHealthy(on)) ? [] : archivedDataOf(own, host)).map(
               (aside) =>
-                `there is data in ${aside}: if an etcd-deploy down was interrupted, the same command finishes it`,
+                `there is data in ${aside}: if the removal of the cluster was interrupted, finish it: ${suggest`down`}`,
             ),
             ...ifLost(cluster, name, { observed, waiting }),
           ],
@@ -57,7 +58,7 @@ function ifLost(
     const left = mayHaveData.flatMap((node) => (reached(observed, node.name) === undefined ? [] : [node.name]))
     if (left.length > 0) return restoreDataOf(left)
     return [
-      'if the data is really lost, too few members are left for a quorum: restore the newest backup with etcd-deploy recover, or run etcd-deploy down and etcd-deploy up for an empty cluster',
+      `if the data is really lost, too few members are left for a quorum: restore the newest backup with ${suggest`recover`}, or run ${suggest`down`} and ${suggest`up`} for an empty cluster`,
     ]
   }
   // A reinstalled host has the data, but no etcd to start.
@@ -65,15 +66,15 @@ function ifLost(
   return [
     ...(waiting.length === 0
       ? []
-      : [`start the other members first: etcd-deploy ${command} --on ${waiting.join(',')}`]),
-    `if the data is really lost: etcd-deploy member replace ${name} (starting a known member on an empty directory would corrupt the cluster)`,
+      : [`start the other members first: ${suggest`${command} --on ${waiting.join(',')}`}`]),
+    `if the data is really lost: ${suggest`member replace ${name}`} (starting a known member on an empty directory would corrupt the cluster)`,
   ]
 }
 
 function restoreDataOf(names: readonly NodeName[]): string[] {
   const which = names.length === 1 ? names.join() : `one of ${names.join(', ')}`
   return [
-    `if the data is really lost, too few members are left for a quorum: form a new cluster with the data of ${which}: etcd-deploy recover`,
+    `if the data is really lost, too few members are left for a quorum: form a new cluster with the data of ${which}: ${suggest`recover`}`,
   ]
 }
 

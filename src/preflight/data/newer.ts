@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { layoutOf } from '../../etcd/layout.ts'
@@ -30,9 +31,9 @@ export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedS
     answered: `etcd lists only ${names}; ${unlisted.join(', ')} ${unlisted.length === 1 ? 'has' : 'have'} data too. This happens after a start with --force-new-cluster`,
     next: [
       // A running etcd locks this file, and the tool would wait for it forever.
-      `compare the revisions (each may have writes that the other lacks): ${names} has ${revision ?? 'the one that etcd-deploy status shows'}; on ${node.name}: ${isStopped} && ${tool} snapshot status ${data}/member/snap/db -w table`,
-      `to keep the data of ${node.name}: copy ${data}/member/snap/db from there, then etcd-deploy snapshot restore --replace db --skip-hash-check`,
-      `to keep the data of ${names}: on ${node.name}, ${isStopped} && mv ${data}/member ${data}/member.old; then etcd-deploy member add ${node.name}`,
+      `compare the revisions (each may have writes that the other lacks): ${names} has ${revision ?? `the one that ${suggest`status`} shows`}; on ${node.name}: ${isStopped} && ${tool} snapshot status ${data}/member/snap/db -w table`,
+      `to keep the data of ${node.name}: copy ${data}/member/snap/db from there, then ${suggest`snapshot restore --replace db --skip-hash-check`}`,
+      `to keep the data of ${names}: on ${node.name}, ${isStopped} && mv ${data}/member ${data}/member.old; then ${suggest`member add ${node.name}`}`,
     ],
   })
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { mayAdd, mayRemove, quorumOf, type Verdict } from '../../etcd/quorum.ts'
 import { recoverAdvice } from './lost.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
@@ -19,7 +20,7 @@ export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: Obs
     away.length === all.length
       ? []
       : dead.map(
-          (each) => `if ${each} is dead: etcd-deploy member remove ${each}, or etcd-deploy member replace ${each}`,
+          (each) => `if ${each} is dead: ${suggest`member remove ${each}`}, or ${suggest`member replace ${each}`}`,
         ),
   )
 }
@@ -64,7 +65,7 @@ export function checkQuorumToRemove(
   const unlisted = others.filter((other) => cluster.nodes.every((node) => node.name !== other.name))
   return refused(mayRemove(name, all), name, 'cannot be removed now', [
     ...unlisted.map((other) => `the health of ${other.name} is unknown: add it to the inventory until it is removed`),
-    ...dead.map((other) => `or remove the dead member first: etcd-deploy member remove ${other.name}`),
+    ...dead.map((other) => `or remove the dead member first: ${suggest`member remove ${other.name}`}`),
   ])
 }
 
@@ -80,9 +81,9 @@ function lastVoter(name: string, withLearners: boolean): Problem[] {
     answered: '1 voter, the others must have 1 healthy, 0 are',
     next: [
       withLearners
-        ? 'promote a learner first: etcd-deploy member add NODE'
-        : 'add another member first: add it to the inventory, then run etcd-deploy member add NODE',
-      'to end the cluster: etcd-deploy down',
+        ? `promote a learner first: ${suggest`member add NODE`}`
+        : `add another member first: add it to the inventory, then run ${suggest`member add NODE`}`,
+      `to end the cluster: ${suggest`down`}`,
     ],
   })
 }
@@ -99,7 +100,7 @@ export function withoutList(cluster: Cluster, name: NodeName, observed: Observed
     tried: 'ask each member for the member list, and count the healthy nodes of the inventory',
     ...(verdict.kind === 'refused' ? { answered: verdict.arithmetic } : {}),
     next: [
-      'repair the other members first: etcd-deploy status shows what is wrong with them',
+      `repair the other members first: ${suggest`status`} shows what is wrong with them`,
       ...(isLost ? [recoverAdvice(lost)] : []),
     ],
   })
@@ -111,6 +112,6 @@ function refused(verdict: Verdict, host: NodeName, what: string, next: string[])
     message: `${host} ${what}, because too few of the other members are healthy`,
     tried: 'count the healthy members',
     answered: verdict.arithmetic,
-    next: ['repair the other members first: etcd-deploy status lists them', ...next],
+    next: [`repair the other members first: ${suggest`status`} lists them`, ...next],
   })
 }

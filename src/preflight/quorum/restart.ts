@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { mayTakeDown, type Verdict } from '../../etcd/quorum.ts'
 import { exitCode, type Headline } from '../../base/errors.ts'
 import type { Change } from '../../engine/playbook.ts'
@@ -27,7 +28,7 @@ export function guard(
     message,
     tried: `${change.what} (${change.why})`,
     answered: verdict.arithmetic,
-    next: isSilent ? allTogether : next,
+    next: isSilent ? allTogether() : next,
     exitCode: exitCode.refused,
   })
   return because === 'quorum-would-be-lost' ? problem : { ...problem, allowedBy: '--allow-downtime' }
@@ -44,7 +45,7 @@ export function guardWhileCorrupt(
     return errorOn(host, {
       message: `no member has listed the alarms, and with the alarm CORRUPT ${takesDown} must not be stopped`,
       tried: 'etcdctl alarm list',
-      next: 'run the same command again; if this repeats, find the cause: etcd-deploy status',
+      next: `run the same command again; if this repeats, find the cause: ${suggest`status`}`,
       exitCode: exitCode.refused,
     })
   if (alarms.length === 0) return undefined
@@ -54,7 +55,7 @@ export function guardWhileCorrupt(
     message: `etcd has the alarm CORRUPT: the data of the members differs, and ${takesDown} may be the member whose data is right`,
     tried: `${what} (${why})`,
     answered: `CORRUPT of ${raisedBy.join(', ')}`,
-    next: 'repair the cluster first: etcd-deploy status lists the steps',
+    next: `repair the cluster first: ${suggest`status`} lists the steps`,
     exitCode: exitCode.refused,
   })
 }
@@ -78,10 +79,12 @@ export function checkStopWhileCorrupt(observed: ObservedState): Problem[] {
 }
 
 /** For example if the CA has expired: the others would not let a single restarted member connect again. */
-const allTogether = [
-  'etcd-deploy status shows why no member answers',
-  'if only a restart helps, restart all members together: etcd-deploy stop, then etcd-deploy up',
-]
+function allTogether(): string[] {
+  return [
+    `${suggest`status`} shows why no member answers`,
+    `if only a restart helps, restart all members together: ${suggest`stop`}, then ${suggest`up`}`,
+  ]
+}
 
 type Because = Extract<Verdict, { kind: 'refused' }>['because'] | 'writes-have-stopped'
 
@@ -92,7 +95,7 @@ const words: Record<Because, (name: string) => Headline & { next: string | strin
     message: `${name} is needed for quorum: the alarm NOSPACE already stops the writes, and reads would stop too until it is healthy again`,
     next: [
       'allow the interruption with --allow-downtime',
-      'or repair the members that are down first: etcd-deploy status lists them',
+      `or repair the members that are down first: ${suggest`status`} lists them`,
     ],
   }),
   'none-to-spare': (name) => ({
@@ -103,11 +106,11 @@ const words: Record<Because, (name: string) => Headline & { next: string | strin
   'quorum-would-be-lost': (name) => ({
     code: 'quorum-at-risk',
     message: `stopping ${name} would lose quorum`,
-    next: 'repair the members that are down first: etcd-deploy status lists them',
+    next: `repair the members that are down first: ${suggest`status`} lists them`,
   }),
   'not-known': (name) => ({
     code: 'health-unknown',
     message: `the health of ${name} is unknown: stopping it may lose quorum`,
-    next: ['etcd-deploy status shows what is wrong with it', 'or take the risk with --allow-downtime'].join('; '),
+    next: [`${suggest`status`} shows what is wrong with it`, 'or take the risk with --allow-downtime'].join('; '),
   }),
 }

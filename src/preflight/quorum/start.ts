@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import { refusal, type Problem } from '../../engine/problem.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
@@ -19,12 +20,12 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
     tried: `start ${[...targets].join(', ')}`,
     answered: `${all.length} voters, quorum ${needed}, running ${running.length}, to be started ${started.length}${others}`,
     next: [
-      `run at least ${needed} members together: etcd-deploy start, or --on with more nodes`,
+      `run at least ${needed} members together: ${suggest`start`}, or --on with more nodes`,
       ...(absent.length === 0 ? [] : ['repair the hosts that cannot be reached']),
       ...(absent.length === 0 || started.length === 0
         ? []
         : [
-            `or, if the members on those hosts are healthy: etcd-deploy exec --sudo --on ${started.map(({ name }) => name).join(',')} -- systemctl start --no-block ${cluster.service.name}`,
+            `or, if the members on those hosts are healthy: ${suggest`exec --sudo --on ${started.map(({ name }) => name).join(',')} -- systemctl start --no-block ${cluster.service.name}`}`,
           ]),
     ],
   })

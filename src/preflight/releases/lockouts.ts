@@ -1,4 +1,5 @@
 import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { isSince } from '../../etcd/settings/flags.ts'
 import type { Auth, AuthUser } from '../../inventory/model.ts'
@@ -16,7 +17,7 @@ export function lockoutProblems(auth: Auth | undefined, from: string, to: string
     })
     if (users.length === 0) return []
     const message = `with authentication on, etcd ${to} can lock out the user ${users.join(' and ')}: ${what}`
-    return [{ error: new DeployError({ code: 'release-locks-out', message, next }), warning: true }]
+    return [{ error: new DeployError({ code: 'release-locks-out', message, next: next() }), warning: true }]
   })
 }
 
@@ -28,7 +29,7 @@ interface Lockout {
   prefix: RegExp
   spares?(user: AuthUser): boolean
   what: string
-  next: string
+  next: () => string
 }
 
 /** These releases check the permissions of more calls (CVE-2026-33413). */
@@ -40,7 +41,7 @@ const lockouts: readonly Lockout[] = [
     name: /patroni/i,
     prefix: /^\/(service|pg)(\/|$)/,
     what: 'the member list needs a login, which Patroni sends only from 4.1.1 on (patroni/patroni#3573)',
-    next: 'before the upgrade of etcd, make sure that every Patroni is 4.1.1 or later',
+    next: () => 'before the upgrade of etcd, make sure that every Patroni is 4.1.1 or later',
   },
   {
     since: stricter,
@@ -48,7 +49,7 @@ const lockouts: readonly Lockout[] = [
     prefix: /^\/registry(\/|$)/,
     spares: ({ roles }) => roles.includes('root'),
     what: 'a compaction needs the role root, and without compactions by kube-apiserver the database fills up',
-    next: "before the upgrade of etcd, add 'root' to its roles in the inventory, and run etcd-deploy up",
+    next: () => `before the upgrade of etcd, add 'root' to its roles in the inventory, and run ${suggest`up`}`,
   },
 ]
 

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { DeployError } from '../../base/errors.ts'
 import { advisoriesOf } from './advisories.ts'
@@ -20,7 +21,7 @@ export function releaseProblems(
       .toSorted(compareVersions)
       .at(-1)
     if (fixed === undefined) return []
-    const way = sameSeries(fixed, version) ? `etcd-deploy upgrade ${fixed}` : 'docs/upgrades.md has the steps'
+    const way = sameSeries(fixed, version) ? suggest`upgrade ${fixed}` : 'docs/upgrades.md has the steps'
     const error = new DeployError({
       message: `etcd ${version} has known bugs that endanger data or security`,
       next: [

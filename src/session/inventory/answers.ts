@@ -2,6 +2,7 @@ import { homedir } from 'node:os'
 import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
 import { usageError, type DeployError } from '../../base/errors.ts'
+import { suggestAsIs } from '../../base/suggest.ts'
 import { pathText, type InventoryProblem } from '../../inventory/describe.ts'
 import type { AskPerson } from '../../ui/ask.ts'
 import type { CommonOptions } from '../options.ts'
@@ -136,7 +137,7 @@ function unanswered(missing: readonly Question[]): DeployError {
   const flags = missing.map(({ option }) => `--${option}`)
   return usageError(
     `${flags.join(', ')} ${flags.length === 1 ? 'is' : 'are'} missing, and there is no terminal for questions`,
-    "etcd-deploy init --cluster prod --etcd 3.6.17 --nodes '10.0.0.1 10.0.0.2 10.0.0.3'",
+    suggestAsIs`init --cluster prod --etcd 3.6.17 --nodes 10.0.0.1,10.0.0.2,10.0.0.3`,
   )
 }
 

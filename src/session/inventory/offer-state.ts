@@ -1,4 +1,5 @@
 import { usageError } from '../../base/errors.ts'
+import { suggestAsIs } from '../../base/suggest.ts'
 import type { StateOptions } from '../../inventory/define.ts'
 import { secretIn } from './answers.ts'
 import type { AskPerson } from '../../ui/ask.ts'
@@ -28,7 +29,7 @@ export function stateAdvice({ state }: { state?: StateOptions }): string {
     return "to let other controllers take over with a passphrase, add state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } }"
   const { passphrase } = state
   const place = passphrase === 'prompt' ? '' : ` in ${'env' in passphrase ? passphrase.env : passphrase.file}`
-  return `the shared state needs a passphrase${place}; to get a good one: etcd-deploy state passphrase --generate`
+  return `the shared state needs a passphrase${place}; to get a good one: ${suggestAsIs`state passphrase --generate`}`
 }
 
 const choices = 'yes, no, or the source of the passphrase: prompt, env:NAME or file:PATH'

@@ -5,6 +5,7 @@ import { connect } from 'node:tls'
 import { DeployError } from '../../base/errors.ts'
 import { Secret } from '../../base/secret.ts'
 import { shellFile } from '../../base/shell-file.ts'
+import { suggest } from '../../base/suggest.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { runScript } from '../../engine/run-script.ts'
 import { KvClient } from '../../etcd/kv/client.ts'
@@ -68,7 +69,7 @@ async function readAccess({ cluster, signal }: Context, host: Host): Promise<Acc
       host: host.name,
       message: `could not ${what}`,
       answered: stderr,
-      next: 'etcd-deploy status',
+      next: suggest`status`,
     })
   const firstLine = (file: Buffer): Buffer => (file.includes('\n') ? file.subarray(0, file.indexOf('\n')) : file)
   const passwords = files('password').map((file) => new Secret(firstLine(file)))

@@ -1,4 +1,5 @@
 import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { bytesContent } from '../../desired/file.ts'
 import type { Emit } from '../../engine/events.ts'
 import { loginLayoutOf } from '../../etcd/login/layout.ts'
@@ -38,7 +39,7 @@ export function desiredPassword(
       sources.emit({
         type: 'warning',
         message: `the hosts did not get the password of root, without which backups cannot log in: ${own.message}`,
-        next: [...own.next, 'then install it: etcd-deploy up'],
+        next: [...own.next, `then install it: ${suggest`up`}`],
       })
     return other
   }

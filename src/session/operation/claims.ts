@@ -1,8 +1,7 @@
 import { refusedError } from '../../base/errors.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import { originOf, waysOut } from '../../preflight/unfinished.ts'
-import { namedInventory, type CommonOptions } from '../options.ts'
 
 /** The command line does not repeat the claim. `lacks` describes the values that its command does not show. */
 export interface Unconfirmed {
@@ -22,14 +21,9 @@ export function confirmedIf(isRepeated: boolean, rebuilt: Confirmed = {}): Verdi
 }
 
 /** Returns the record that the controller may keep as its own, or refuses. The operations that it suspends remain claims. */
-export function ownRecord(
-  claim: OperationRecord,
-  verdict: Verdict,
-  observed: ObservedState,
-  options: CommonOptions,
-): OperationRecord {
+export function ownRecord(claim: OperationRecord, verdict: Verdict, observed: ObservedState): OperationRecord {
   const { claimed: _, ...record } = claim
-  if (!('lacks' in verdict)) return { ...record, finish: `${claim.finish}${namedInventory(options)}`, ...verdict }
+  if (!('lacks' in verdict)) return { ...record, finish: finishCommand(claim), ...verdict }
   throw refusedError({
     code: 'operation-claimed',
     message: `this controller has no record of the unfinished ${claim.name}, so its arguments must be typed again`,

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os'
 
 import type { Intent } from '../../engine/intent.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import { layoutOf } from '../../etcd/layout.ts'
 import type { NodeName, SshTarget } from '../../inventory/model.ts'
 import type { LocalCluster } from '../load-cluster.ts'
@@ -43,7 +43,10 @@ export async function reachedAmid({ cluster, state }: LocalCluster): Promise<Map
 export function noteSuspended({ emit }: Pick<Session, 'emit'>, { suspended }: OperationRecord): void {
   if (suspended === undefined) return
   const claim = suspended.claimed === true ? ', as hosts claim' : ''
-  emit({ type: 'note', message: `${suspended.name} is still unfinished${claim}; resume it with: ${suspended.finish}` })
+  emit({
+    type: 'note',
+    message: `${suspended.name} is still unfinished${claim}; resume it with: ${finishCommand(suspended)}`,
+  })
 }
 
 export function intentOf({ cluster, state }: Session, operation: OperationRecord): Intent {

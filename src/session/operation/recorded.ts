@@ -1,4 +1,5 @@
-import type { OperationRecord } from '../../engine/operation.ts'
+import { suggest } from '../../base/suggest.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import type { EtcdStage } from '../../desired/state.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { mayBeLost } from '../../preflight/lost-host.ts'
@@ -45,7 +46,7 @@ export function withoutMemberList(operation: OperationRecord): Progress {
   return {
     kind: 'unknown',
     why: 'no member returned the member list, so it is unknown what the operation has changed',
-    next: ['fix the members first: etcd-deploy status shows the cause', finishLine(operation)],
+    next: [`fix the members first: ${suggest`status`} shows the cause`, finishLine(operation)],
   }
 }
 
@@ -57,11 +58,11 @@ export function withoutHosts(cluster: Cluster, names: readonly NodeName[], obser
       'run the same command again when the host is reachable',
       ...names
         .filter((name) => mayBeLost(cluster, name, observed))
-        .map((name) => `if the host of ${name} is lost permanently: etcd-deploy member remove ${name}`),
+        .map((name) => `if the host of ${name} is lost permanently: ${suggest`member remove ${name}`}`),
     ],
   }
 }
 
 export function finishLine({ finish }: OperationRecord): string {
-  return `finish it: ${finish}`
+  return `finish it: ${finishCommand({ finish })}`
 }

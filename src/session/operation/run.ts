@@ -1,6 +1,6 @@
 import type { OperationStep } from '../../engine/events.ts'
 import type { Intent } from '../../engine/intent.ts'
-import type { OperationRecord } from '../../engine/operation.ts'
+import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
 import type { Outcome } from '../../engine/run-context.ts'
@@ -104,7 +104,7 @@ export async function runOperation(
   await session.sharing?.beforeApplying('all')
   const observed = await operation.observe()
   if (traitsOf(operation).formsNewCluster !== true) refuseWithoutLogin(session.cluster, observed)
-  const found = { observed, ...(await findRecords(session, options, operation, observed)) }
+  const found = { observed, ...(await findRecords(session, operation, observed)) }
   const plan = await operation.decide(found)
   if (plan === undefined) return exitCode.done
   refuse(session, (await plan.check?.()) ?? [])
@@ -137,7 +137,11 @@ export async function runOperation(
   emit({ type: 'operation-step', operation: name, step: 'report' })
   await plan.report(now, outcome, about)
   if (open !== undefined)
-    emit({ type: 'warning', message: `${open.message}, so the operation stays open`, next: [open.next, record.finish] })
+    emit({
+      type: 'warning',
+      message: `${open.message}, so the operation stays open`,
+      next: [open.next, finishCommand(record)],
+    })
   else if (outcome.pausedAt === undefined) noteSuspended(session, record)
   return exitCode.done
 }
@@ -171,7 +175,6 @@ async function keepFirst(session: Session, plan: Plan, record: OperationRecord, 
 
 async function findRecords(
   session: Session,
-  options: OperationOptions,
   { name, isMeant, confirmClaim, suspend }: Operation,
   observed: ObservedState,
 ): Promise<Omit<Found, 'observed'>> {
@@ -180,7 +183,7 @@ async function findRecords(
   if (record === undefined) return { own: undefined, suspended: undefined }
   if (record.name === name) {
     refuse(session, checkUnfinished(record, isMeant?.(record) === false ? undefined : name, observed))
-    const own = record.claimed ? ownRecord(record, await confirmClaim(record, observed), observed, options) : record
+    const own = record.claimed ? ownRecord(record, await confirmClaim(record, observed), observed) : record
     refuse(session, await checkRecord(cluster, own, observed))
     return { own, suspended: own.suspended, wasClaimed: record.claimed }
   }
@@ -214,7 +217,10 @@ export async function checkRecord(
 }
 
 function nextCommands(operation: OperationRecord, progress: Progress): string[] {
-  const [back, forward] = [abortLine(operation), `change the inventory to match the record, then: ${operation.finish}`]
+  const [back, forward] = [
+    abortLine(operation),
+    `change the inventory to match the record, then: ${finishCommand(operation)}`,
+  ]
   if (progress.kind === 'changed') return [`it cannot be cancelled, as ${progress.why}: ${forward}`]
   if (progress.kind === 'unknown' || back === undefined) return [forward]
   return [

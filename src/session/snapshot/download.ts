@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 
+import { suggest } from '../../base/suggest.ts'
 import type { Emit } from '../../engine/events.ts'
 import { runScript } from '../../engine/run-script.ts'
 import type { OnProgress } from '../../engine/task.ts'
@@ -54,7 +55,7 @@ export async function download(request: Download): Promise<SavedSnapshot> {
     type: 'warning',
     host: host.name,
     message: `the snapshot is complete, but may be damaged: etcd's snapshot status ${notRead}`,
-    next: [`test it: etcd-deploy snapshot test ${file}`],
+    next: [`test it: ${suggest`snapshot test ${file}`}`],
   })
   return { ...saved, notRead }
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import type { ScriptResult } from '../../engine/run-script.ts'
 import type { Host } from '../../host/host.ts'
 import { SourceFailed } from '../transfer/receive.ts'
@@ -14,7 +15,7 @@ export function saveFailed(host: Host, { code, stderr }: ScriptResult): SourceFa
     answered: stderr.trim() === '' ? `exit status ${code}` : stderr,
     next: full
       ? 'free space on the file system of /var/lib/etcd-deploy on this host'
-      : 'check the members: etcd-deploy status',
+      : `check the members: ${suggest`status`}`,
   })
 }
 

@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path'
 
+import { suggest } from '../../base/suggest.ts'
 import { observeMembers } from '../found/observe-members.ts'
 import { hostOf } from '../../engine/observe.ts'
 import { task } from '../../engine/task.ts'
@@ -102,6 +103,6 @@ function noVoter(cluster: Cluster, observed: ObservedState): DeployError {
     code: 'no-snapshot-source',
     message: `no member can give a snapshot: quorum needs ${quorumOf(all.length)} of ${all.length} members, ${healthy} are healthy`,
     tried: 'look for a voter that answers',
-    next: 'find the cause for each member: etcd-deploy status',
+    next: `find the cause for each member: ${suggest`status`}`,
   })
 }

@@ -1,4 +1,5 @@
 import type { ErrorFacts } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
 import { diagnose, type Diagnosis } from '../../etcd/service/diagnosis.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
@@ -24,7 +25,7 @@ export function memberFailure(
         host,
         tried,
         next: [
-          'wait until etcd-deploy status shows it as healthy, then run the same command again',
+          `wait until ${suggest`status`} shows it as healthy, then run the same command again`,
           "to wait longer: ssh: { timeouts: { start: '30m' } } in the inventory",
         ],
       }
@@ -46,7 +47,7 @@ export function memberFailure(
         // While the others have quorum, a restart costs nothing, and the member may only need a new start.
         ...(hasCrashed || peers !== undefined || rolledBack !== undefined || !canBeReplaced
           ? []
-          : [`or restart it: etcd-deploy restart --on ${host}`]),
+          : [`or restart it: ${suggest`restart --on ${host}`}`]),
         ...[afterRollback[rolledBack ?? ''] ?? []].flat(),
         `more: journalctl -u ${service.name} on ${host}`,
       ],
@@ -67,7 +68,7 @@ function unreachedPeers(host: NodeName, stdout: string): { names: string; why: D
   if (names === undefined) return undefined
   const why = {
     reason: `it connects from ${address}, which is not in its certificate`,
-    next: `add '${address}' to nodes.${host}.sans in the inventory, then: etcd-deploy up`,
+    next: `add '${address}' to nodes.${host}.sans in the inventory, then: ${suggest`up`}`,
   }
   return { names, why: address === '' ? undefined : why }
 }

@@ -1,3 +1,4 @@
+import { suggestionsIn } from '../../base/suggest.ts'
 import { adviceLines, pad, remarkLine, widthOf, wrap } from '../text.ts'
 import { msLeft } from '../time-left.ts'
 import { countText, amountText, durationText, secondsText } from '../units.ts'
@@ -96,9 +97,9 @@ function remarkRows(remark: Remark, indent: number, draw: Draw): string[] {
 
 /** A command at the end of a remark counts as advice, as a wrapped command cannot be pasted. */
 function withCommandApart(remark: Remark): Remark {
-  const colon = remark.text.lastIndexOf(': etcd-deploy ')
-  if (colon === -1) return remark
-  return { ...remark, text: remark.text.slice(0, colon + 1), next: [remark.text.slice(colon + 2), ...remark.next] }
+  const last = suggestionsIn(remark.text).at(-1)
+  if (last === undefined || last.at === 0 || !remark.text.endsWith(last.line)) return remark
+  return { ...remark, text: remark.text.slice(0, last.at).trimEnd(), next: [last.line, ...remark.next] }
 }
 
 function progressPieces({ progress, outcome }: Line | Row, draw: Draw): Piece[] {

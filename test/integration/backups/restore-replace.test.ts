@@ -42,7 +42,7 @@ test('one command brings back 100 deleted keys from a backup', long, async () =>
   )
 
   // The printed command undoes the restore, and the revision rises again.
-  const [, undo = ''] = /to undo the restore: etcd-deploy snapshot restore (.*)/.exec(notesOf(done)) ?? []
+  const [, undo = ''] = /to undo the restore: etcd-deploy snapshot restore (.*) -i /.exec(notesOf(done)) ?? []
   await hostOutput('node1', 'etcdctl put seen yes')
   await expectDone(site.run(['snapshot restore', ...undo.split(' '), '--yes', '--no-snapshot']))
   expect(await dataOn('node2')).toEqual({ revision: 2_000_000_009, keys: 21 })

@@ -6,7 +6,7 @@ import { expectDone, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const otherUnit = '[Service]\\nExecStart=/root/etcd --data-dir /var/lib/etcd\\n'
-const movesData = /^ *etcd-deploy exec --sudo -- sh -c '(.*)'$/m
+const movesData = /^ *etcd-deploy exec --sudo -i \S+ -- sh -c '(.*)'$/m
 
 describe('data that the inventory does not describe', () => {
   let site: Site

@@ -174,7 +174,9 @@ describe('edits of the inventory that need another command than up', () => {
     const ssh = { host: labHost('node3').address }
     copy.edit({ nodes: { ...copy.inventory.nodes, node3: { address: moved, ssh } } })
     const run = await refused(() => copy.run('up'))
-    expect(problemsOf(run).flatMap(({ next = [] }) => next)).toContain(`etcd-deploy change-ip node3 ${moved}`)
+    expect(problemsOf(run).flatMap(({ next = [] }) => next)).toContain(
+      `etcd-deploy change-ip node3 ${moved} -i ${copy.file}`,
+    )
     message('another address in the inventory', run)
   })
 
@@ -182,7 +184,7 @@ describe('edits of the inventory that need another command than up', () => {
     const copy = await copyOfSite()
     copy.edit({ nodes: { ...copy.inventory.nodes, [spare]: { address: labHost(spare).address } } })
     const run = await refused(() => copy.run('up'), [...hosts, spare])
-    expect(problemsOf(run).map(({ next }) => next?.[0])).toEqual([`etcd-deploy member add ${spare}`])
+    expect(problemsOf(run).map(({ next }) => next?.[0])).toEqual([`etcd-deploy member add ${spare} -i ${copy.file}`])
     message('an additional node in the inventory', run)
   })
 

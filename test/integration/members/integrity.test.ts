@@ -48,7 +48,11 @@ for (const version of cases(['3.6.17'], ['3.4.23', '3.5.30', '3.7.4']))
     await damage('node1')
     if (compacts) await compactAll()
     await untilCorrupt()
-    const integrity = { verdict: 'differs', differing: ['node1'], next: ['etcd-deploy member replace node1'] }
+    const integrity = {
+      verdict: 'differs',
+      differing: ['node1'],
+      next: [`etcd-deploy member replace node1 -i ${site.file}`],
+    }
     expect(await deepStatus()).toMatchObject({ exitCode: 1, integrity })
     await expectRefused('member replace node2', 'etcd-deploy member replace node1')
 

@@ -30,7 +30,7 @@ test('cancels a removal, and takes neither its command nor its edit from the hos
     edit: { ...(edit as object), was: [`}, x: (await import('node:fs')).writeFileSync('${imported}', ''), y: {\n`] },
   }))
   const plan = await site.run('plan')
-  expect(problemText(plan)).toMatch(/claimed by node1, node2[^]*finish it: etcd-deploy member remove node3$/m)
+  expect(problemText(plan)).toMatch(/claimed by node1, node2[^]*finish it: etcd-deploy member remove node3 -i \S+$/m)
   expect(plan.stdout).not.toContain(marker)
   const cancelled = await site.run(['member remove', 'node3', '--abort', '--yes'])
   expect(cancelled.code, eventText(cancelled)).toBe(0)
@@ -75,7 +75,7 @@ test('finishes a restore with its own copy of the snapshot', long, async () => {
   const file = join(site.folder, 'saved.db')
   await expectDone(site.run(['snapshot save', file]))
   await interrupt(['snapshot restore', '--replace', file, '--yes', '--no-snapshot'])
-  expect((await statusOf(site)).operation?.finish).toBe('etcd-deploy snapshot restore --replace FILE')
+  expect((await statusOf(site)).operation?.finish).toBe(`etcd-deploy snapshot restore --replace FILE -i ${site.file}`)
   await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
   await expectHealthy('node1')
 })

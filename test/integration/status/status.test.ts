@@ -143,7 +143,12 @@ describe('a cluster', () => {
     const { status } = await ask()
     const shown = await table()
     await hostOutput('node3', 'rm /var/lib/etcd-deploy/etcd/operation.json')
-    expect(status.operation).toMatchObject({ name: 'rotate-certs --ca', finish, seenOn: ['node3'], claimed: true })
+    expect(status.operation).toMatchObject({
+      name: 'rotate-certs --ca',
+      finish: `${finish} -i ${site.file}`,
+      seenOn: ['node3'],
+      claimed: true,
+    })
     expect(status.exitCode).toBe(4)
     expect(shown).toContain(`finish it: ${finish}`)
   })

@@ -6,7 +6,7 @@ import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { footprints } from './footprint.ts'
 import { ownEtcdctl } from './lost-hosts.ts'
-import { eventText, problemText } from './run-events.ts'
+import { eventText, problemText, problemsOf } from './run-events.ts'
 import type { Site } from './site.ts'
 
 export async function expectEnd(running: Promise<Run>, code: number, text: RegExp): Promise<Run> {
@@ -36,10 +36,11 @@ export async function statesOf(hosts: readonly NodeName[]): Promise<string[]> {
 
 /** Returns the words of the first command in the advice that matches, without the inventory, which `site.run` adds. */
 export function advised(run: Run, pattern: RegExp): string[] {
-  const commands = [...problemText(run).matchAll(/etcd-deploy (.*)$/gm)].map(([, words = '']) => words)
-  const command = commands.find((each) => pattern.test(each))
+  const commands = problemsOf(run).flatMap(({ suggestions = [] }) => suggestions)
+  const command = commands.find((each) => pattern.test(each.join(' ')))
   if (command === undefined) throw new Error(`no advice matches ${pattern}:\n${problemText(run)}`)
-  const [name = '', second = '', ...rest] = command.replace(/ -i \S+/, '').split(' ')
+  expect(command).toContain('-i')
+  const [name = '', second = '', ...rest] = command.toSpliced(command.indexOf('-i'), 2)
   return name === 'snapshot' ? [`${name} ${second}`, ...rest] : [name, second, ...rest]
 }
 

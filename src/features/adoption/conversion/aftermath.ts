@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { starterText } from '../../../etcd/found-member.ts'
 import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
@@ -17,7 +18,7 @@ export async function reportAftermath(
   const { cluster, emit, answer } = session
   const left = reachedHosts(observed).flatMap(([name, on]) => (on.found === undefined ? [] : [name]))
   if (left.length > 0)
-    emit({ type: 'note', message: `not converted yet: ${left.join(', ')}; continue with: etcd-deploy adopt --convert` })
+    emit({ type: 'note', message: `not converted yet: ${left.join(', ')}; continue with: ${suggest`adopt --convert`}` })
   const store = await session.state.openPkiToSign()
   const packages = [...new Set(reachedHosts(observed).flatMap(([, on]) => (on.packages ?? []).map(({ name }) => name)))]
   const isHeld = await holdPackages(session, packages)
@@ -35,7 +36,7 @@ export async function reportAftermath(
     emit({
       type: 'warning',
       message: `the key of the CA is lost, so the present certificates cannot be renewed${firstExpiry(etcds)}`,
-      next: ['replace the CA before that day, without downtime: etcd-deploy rotate-certs --ca'],
+      next: [`replace the CA before that day, without downtime: ${suggest`rotate-certs --ca`}`],
     })
   else if (keys.length > 0)
     emit({
@@ -44,7 +45,7 @@ export async function reportAftermath(
     })
   emit({
     type: 'note',
-    message: `to return a member to its previous tool: etcd-deploy adopt --revert ${[...etcds.keys()][0] ?? 'NODE'}`,
+    message: `to return a member to its previous tool: ${suggest`adopt --revert ${[...etcds.keys()][0] ?? 'NODE'}`}`,
   })
 }
 
@@ -79,7 +80,7 @@ function dangers(
             message: `a purge of the package ${packages.join(', ')} deletes /var/lib/etcd, even while the member runs`,
             next: isHeld
               ? ['it is on hold now, so apt asks before a purge, but dpkg --purge does not']
-              : [`keep it: etcd-deploy exec --sudo -- apt-mark hold ${packages.join(' ')}`],
+              : [`keep it: ${suggest`exec --sudo -- apt-mark hold ${packages}`}`],
           },
         ]),
     ...(isKubeadm

@@ -1,3 +1,4 @@
+import { suggest, suggestAsIs } from '../../../base/suggest.ts'
 import { activeAlarms } from '../../../observe/active-alarms.ts'
 import { refusalOn, warningOn, type Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
@@ -16,7 +17,6 @@ import { confirmQuorumImpact, notConfirmed } from '../../../session/confirm.ts'
 import { observeMembers } from '../../../session/found/observe-members.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
-import { namedInventory } from '../../../session/options.ts'
 import { checkSameData } from '../../../session/same-data.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import { withSession, type Session } from '../../../session/session.ts'
@@ -106,8 +106,7 @@ async function decide(
   const pairs = pairsOf(cluster, etcds, observed)
   const pki = futurePki(cluster, [...all.values()], { store, given })
   const { differences, obstacles } = compareMembers(cluster, pairs, pki)
-  const named = `etcd-deploy adopt --convert${namedInventory(options)}`
-  const finish = differences.some(({ access }) => access !== undefined) ? `${named} ${accessOption}` : named
+  const finish = suggest`adopt --convert ${differences.some(({ access }) => access !== undefined) && accessOption}`
   return {
     record:
       own ??
@@ -200,7 +199,7 @@ function refuseNothingFound(observed: ObservedState): void {
   if (reachedHosts(observed).some(([, on]) => on.process !== undefined || on.formed !== undefined)) return
   throw refusedError({
     message: 'no host runs an etcd with the data directory of the inventory',
-    next: 'to write the inventory of a running cluster: etcd-deploy adopt ADDRESS',
+    next: `to write the inventory of a running cluster: ${suggestAsIs`adopt ADDRESS`}`,
   })
 }
 
@@ -230,27 +229,27 @@ async function checkHealth(session: Session, observed: ObservedState, isResumed:
       : [
           warningOn(cluster.name, {
             message: 'the quota is used up, so etcd rejects writes (alarm NOSPACE)',
-            next: 'after the conversion: etcd-deploy space --reclaim',
+            next: `after the conversion: ${suggest`space --reclaim`}`,
           }),
         ]),
     ...(alarms.length === 0
       ? []
       : refusalOn(cluster.name, {
           message: `etcd has an active alarm: ${[...new Set(alarms.map(({ kind }) => kind))].join(', ')}`,
-          next: 'see the steps to clear it with: etcd-deploy status',
+          next: `see the steps to clear it with: ${suggest`status`}`,
         })),
     ...(isResumed
       ? []
       : unhealthy.flatMap(({ name }) =>
           refusalOn(name, {
             message: 'the member is not healthy, and a conversion needs all members',
-            next: ['see why with: etcd-deploy status', `if its host is lost: etcd-deploy member remove ${name}`],
+            next: [`see why with: ${suggest`status`}`, `if its host is lost: ${suggest`member remove ${name}`}`],
           }),
         )),
     ...(unlisted > 0
       ? refusalOn(cluster.name, {
           message: `etcd has ${unlisted} more member${unlisted === 1 ? '' : 's'} than the inventory`,
-          next: 'compare them with: etcd-deploy member list',
+          next: `compare them with: ${suggest`member list`}`,
         })
       : []),
     ...(isResumed ? [] : await checkSameData(session, observed)),

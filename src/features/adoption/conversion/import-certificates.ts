@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { suggest } from '../../../base/suggest.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { DeployError, refusedError } from '../../../base/errors.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
@@ -79,7 +80,7 @@ async function clientLeaf(session: Session, etcds: ReadonlyMap<NodeName, FoundEt
   }
   throw refusedError({
     message: 'no client certificate was found on the hosts, and without the key of the CA none can be issued',
-    next: 'if you have the key of the CA: etcd-deploy adopt --convert --ca-cert FILE --ca-key FILE',
+    next: `if you have the key of the CA: ${suggest`adopt --convert --ca-cert FILE --ca-key FILE`}`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { hostObstacles } from './host-obstacles.ts'
 import { socketsIn } from '../../../etcd/listening.ts'
 import { atLeast } from '../../../etcd/releases/versions.ts'
@@ -35,12 +36,12 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
   if (etcd === undefined)
     return found(
       `its host is not known: ${error?.message ?? 'no address'}`,
-      `if SSH uses another address than ${address}: add --nodes ${name}=ADDRESS; if the member is dead: etcd-deploy member remove ${name}`,
+      `if SSH uses another address than ${address}: add --nodes ${name}=ADDRESS; if the member is dead: ${suggest`member remove ${name}`}`,
     )
   const { settings } = etcd
   return [
     ...(etcd.isDeleted
-      ? found('its data was deleted while it runs', 'save a snapshot now: etcd-deploy snapshot save FILE')
+      ? found('its data was deleted while it runs', `save a snapshot now: ${suggest`snapshot save FILE`}`)
       : []),
     ...(etcd.data === undefined && !etcd.isDeleted
       ? found(

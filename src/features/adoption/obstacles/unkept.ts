@@ -1,4 +1,5 @@
 import { dirname } from 'node:path/posix'
+import { suggest, suggestAsIs } from '../../../base/suggest.ts'
 import { flagIn } from '../../../etcd/settings/flag-defaults.ts'
 import { readValue } from '../../../etcd/settings/setting-values.ts'
 import { hiddenBy } from '../../../etcd/service/sandbox.ts'
@@ -29,7 +30,7 @@ function release(member: ReadMember, { version }: Cluster): Unkept[] {
   return [
     {
       message: `it runs etcd ${running}, but the inventory has ${version}`,
-      next: 'set version to the running release; after the conversion, change it with etcd-deploy upgrade',
+      next: `set version to the running release; after the conversion, change it with ${suggest`upgrade`}`,
     },
   ]
 }
@@ -89,7 +90,7 @@ function files({ etcd }: ReadMember): Unkept[] {
       : [
           {
             message: 'its configuration file is missing or is no valid YAML, so its settings are unknown',
-            next: 'restore the file with which it was started, and run etcd-deploy adopt again',
+            next: `restore the file with which it was started, and run ${suggestAsIs`adopt ADDRESS`} again`,
           },
         ]),
   ]

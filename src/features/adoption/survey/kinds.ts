@@ -1,4 +1,5 @@
 import { refusedError } from '../../../base/errors.ts'
+import { suggestAsIs } from '../../../base/suggest.ts'
 import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 
 interface Kind {
@@ -9,8 +10,7 @@ interface Kind {
   isThis(etcd: FoundEtcd): boolean
 }
 
-const bySnapshot =
-  'to move its data: save a snapshot, form a new cluster with etcd-deploy snapshot restore, and point the product to it'
+const bySnapshot = `to move its data: save a snapshot, form a new cluster with ${suggestAsIs`snapshot restore FILE`}, and point the product to it`
 
 /** Products that run an etcd of their own and would undo or break every change of it. */
 const kinds: readonly Kind[] = [

@@ -1,4 +1,5 @@
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { toStdout } from './to-stdout.ts'
 import { takeSnapshot, type SavedSnapshot } from '../../../session/snapshot/take.ts'
@@ -23,7 +24,7 @@ export function snapshotSave(file: string, options: CommonOptions): Promise<Exit
     if (file === '-' && process.stdout.isTTY)
       throw usageError(
         'a terminal cannot show a snapshot',
-        'send it to a program or a file: etcd-deploy snapshot save - | age …',
+        `send it to a program or a file: ${suggest`snapshot save -`} | age …`,
       )
     return save(file, options)
   })

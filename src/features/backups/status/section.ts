@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { unixSeconds, type Sample, type StatusSection } from '../../../session/status-section.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
@@ -27,9 +28,9 @@ export const backupsSection: StatusSection<Json, BackupHost[] | undefined> = {
   summary,
   // After `down`, the hosts may still have backups.
   insteadOfUp({ backups, backupsUnread }) {
-    const empty = 'for an empty cluster: etcd-deploy up'
-    if (backups?.newest) return `to restore the newest backup: etcd-deploy snapshot restore --latest; ${empty}`
-    return backupsUnread && `the hosts may have backups: etcd-deploy backup list; ${empty}`
+    const empty = `for an empty cluster: ${suggest`up`}`
+    if (backups?.newest) return `to restore the newest backup: ${suggest`snapshot restore --latest`}; ${empty}`
+    return backupsUnread && `the hosts may have backups: ${suggest`backup list`}; ${empty}`
   },
   metrics: [
     {
@@ -68,12 +69,12 @@ function oldBackups({ backups, backupsUnread }: Json, colors: Colors): string[] 
     )
   return [
     ...(backupDue
-      ? [late('backup', everySeconds), '    to save one, and see why it fails: etcd-deploy backup now']
+      ? [late('backup', everySeconds), `    to save one, and see why it fails: ${suggest`backup now`}`]
       : []),
     // Without a new backup, there is nothing to copy.
     ...(copyDue && !backupDue
-      ? [late('copy of a backup', everySeconds), '    to copy them, and see why it fails: etcd-deploy backup now']
+      ? [late('copy of a backup', everySeconds), `    to copy them, and see why it fails: ${suggest`backup now`}`]
       : []),
-    ...(testDue ? [late('restore test', testSeconds), '    to test one now: etcd-deploy snapshot test --latest'] : []),
+    ...(testDue ? [late('restore test', testSeconds), `    to test one now: ${suggest`snapshot test --latest`}`] : []),
   ]
 }

@@ -1,5 +1,5 @@
 import { warningOf } from '../../../base/errors.ts'
-import { quoteFileName } from '../../../base/quote.ts'
+import { suggest, words } from '../../../base/suggest.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import type { Backup } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
@@ -40,14 +40,14 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
   const own = newestFirst(backups).filter((backup) => clusterId === undefined || backup.clusterId === clusterId)
   const [newest] = own
   const uncopied = own.find(({ copyFailed, suspect }) => copyFailed && suspect === null)
-  const again = `etcd-deploy backup now --on ${host}`
+  const again = suggest`backup now --on ${host}`
   const problems: Problem[] = []
   if (newest !== undefined && newest.suspect !== null)
     problems.push(
       warningOn(host, {
         code: 'backup-suspect',
         message: `its newest backup, ${newest.name}, is suspect: ${newest.suspect}`,
-        next: ['compare the data of all members: etcd-deploy status --deep', `then save another one: ${again}`],
+        next: [`compare the data of all members: ${suggest`status --deep`}`, `then save another one: ${again}`],
       }),
     )
   if (copyWith !== undefined && uncopied !== undefined)
@@ -83,8 +83,8 @@ function futureDates({ directory }: Backup, { host, backups }: ListedHost): Prob
     warningOn(host, {
       message: `the backup ${misdated.name} has a date in the future, so it does not count as a recent one`,
       next: [
-        'check the clocks: etcd-deploy exec -- date -u',
-        `once there is a newer backup, you can delete it: etcd-deploy exec --sudo --on ${host} -- rm ${quoteFileName(path)}`,
+        `check the clocks: ${suggest`exec -- date -u`}`,
+        `once there is a newer backup, you can delete it: ${suggest`exec --sudo --on ${host} -- rm ${path}`}`,
       ],
     }),
   ]
@@ -92,11 +92,11 @@ function futureDates({ directory }: Backup, { host, backups }: ListedHost): Prob
 
 function failedRuns(service: string, { host, failed }: ListedHost): Problem[] {
   const runs = [
-    { what: 'backup', cause: failed.backup, again: `backup now --on ${host}` },
+    { what: 'backup', cause: failed.backup, again: words`backup now --on ${host}` },
     {
       what: 'restore test',
       cause: failed.test,
-      again: `exec --sudo --on ${host} -- systemctl start ${service}-backup-test`,
+      again: words`exec --sudo --on ${host} -- systemctl start ${service}-backup-test`,
     },
   ]
   return runs.flatMap(({ what, cause, again }) =>
@@ -104,7 +104,7 @@ function failedRuns(service: string, { host, failed }: ListedHost): Problem[] {
       ? []
       : warningOn(host, {
           message: `its last ${what} has failed: ${cause}`,
-          next: `to try again: etcd-deploy ${again}`,
+          next: `to try again: ${suggest`${again}`}`,
         }),
   )
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import type { Backup } from '../../../inventory/model.ts'
 import { bytesText } from '../../../ui/units.ts'
@@ -28,7 +29,7 @@ export function keepProblems({ keep, directory }: Backup, listed: ListedHost): P
   return [
     warningOn(listed.host, {
       message: `backup.keep asks for up to ${count} backups of ${bytesText(databaseBytes)}, but ${directory} has room for ${fitting}${beside}${journalText(listed)}`,
-      next: moreRoom,
+      next: moreRoom(),
     }),
   ]
 }
@@ -44,13 +45,14 @@ export function lowSpaceProblems({ directory }: Backup, listed: ListedHost): Pro
   return [
     warningOn(listed.host, {
       message: `only ${bytesText(freeBytes)} are free on ${disk}, and ${needs} ${bytesText(reserveBytes + databaseBytes)}; ${used}`,
-      next: [moreRoom, `to give up the oldest backups now: etcd-deploy backup now --on ${listed.host}`],
+      next: [moreRoom(), `to give up the oldest backups now: ${suggest`backup now --on ${listed.host}`}`],
     }),
   ]
 }
 
-const moreRoom =
-  'make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: etcd-deploy up'
+function moreRoom(): string {
+  return `make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: ${suggest`up`}`
+}
 
 function journalText({ disk }: ListedHost): string {
   return disk?.journalBytes === undefined ? '' : `; the journal takes ${bytesText(disk.journalBytes)}`

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { holdDays } from '../job/texts.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import type { TimeMark } from '../../../etcd/moment.ts'
@@ -71,7 +72,7 @@ function misdated(chosen: BackupJson, own: readonly BackupJson[]): Problem[] {
     const date = first.isFutureDated ? 'a date in the future' : `a later date than ${chosen.name}, but older data`
     return warningOn(host, {
       message: `${first.name} has ${date}; its revision, ${first.revision}, decides how new it is`,
-      next: 'check the clocks: etcd-deploy exec -- date -u',
+      next: `check the clocks: ${suggest`exec -- date -u`}`,
     })
   })
 }
@@ -89,8 +90,8 @@ function recentDrop(chosen: BackupJson, older: readonly BackupJson[]): Problem[]
     warningOn(host, {
       message: `the number of keys dropped from ${keys} to ${drop?.keys} before ${chosen.name} was saved; the last backup before the drop is ${name}`,
       next: [
-        `if the keys were deleted by mistake, restore that one: etcd-deploy snapshot restore ${name}, with --replace if the cluster exists`,
-        `or bring back only these keys, while the cluster serves: etcd-deploy keys restore PREFIX --from ${name}`,
+        `if the keys were deleted by mistake, restore that one: ${suggest`snapshot restore ${name}`}, with --replace if the cluster exists`,
+        `or bring back only these keys, while the cluster serves: ${suggest`keys restore PREFIX --from ${name}`}`,
         `until its next compaction, a running cluster still has them: etcdctl get PREFIX --prefix --rev ${revision}`,
       ],
     }),

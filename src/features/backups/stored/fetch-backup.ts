@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { suggest } from '../../../base/suggest.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import type { Session } from '../../../session/session.ts'
 import { downloadFile } from '../../../session/transfer/download.ts'
@@ -25,7 +26,7 @@ export async function fetchBackup(session: Session, backup: BackupJson, file: st
     sizeBytes,
     what: `fetch ${name} from ${host}`,
     resumesAs: `backup-${clusterId}-${name}`,
-    ifFailed: { message: `${name} could not be fetched`, next: 'use another backup: etcd-deploy backup list' },
+    ifFailed: { message: `${name} could not be fetched`, next: `use another backup: ${suggest`backup list`}` },
   }
   return (await downloadFile(session, hostOf(session.connections, host), remote, file)).file
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import { DeployError, usageError, warningOf } from '../../../base/errors.ts'
@@ -41,7 +42,7 @@ export async function findBackup(session: Warning, name: string): Promise<Backup
   const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
   if (found !== undefined) return found
   refuseUnknown(unread, `a backup ${name}`)
-  throw usageError(`no host has a backup ${name}`, 'to see all backups: etcd-deploy backup list')
+  throw usageError(`no host has a backup ${name}`, `to see all backups: ${suggest`backup list`}`)
 }
 
 /** Call this before an error says that no host has `what`. */
@@ -87,7 +88,7 @@ export function listingOf(hosts: readonly BackupHost[]): Listing {
 /** Each command reports unreachable hosts itself. */
 export function listingWarnings(hosts: readonly BackupHost[]): Problem[] {
   return hosts.flatMap((each) => {
-    const next = 'fix that on the host, then: etcd-deploy backup list'
+    const next = `fix that on the host, then: ${suggest`backup list`}`
     if ('notListed' in each)
       return each.isUnreachable
         ? []
@@ -105,7 +106,7 @@ export function pathOf(cluster: Cluster, { clusterId, name }: Pick<BackupJson, '
 
 export function neededBackup({ backup, file }: Cluster): NonNullable<Cluster['backup']> {
   if (backup !== undefined) return backup
-  throw usageError(`${file} sets no backup`, "add one, then run etcd-deploy up: backup: { every: '6h' }")
+  throw usageError(`${file} sets no backup`, `add one, then run ${suggest`up`}: backup: { every: '6h' }`)
 }
 
 const list = shellFile(import.meta.url, '../info/list-backups.sh')

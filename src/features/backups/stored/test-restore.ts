@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { runScript, type ScriptResult } from '../../../engine/run-script.ts'
 import { programSettings, restoreTest, assignments } from '../job/texts.ts'
 import { bytesContent } from '../../../desired/file.ts'
@@ -47,7 +48,7 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
       message: 'the snapshot could not be restored in a test',
       tried,
       answered: cause,
-      next: 'the file is bad; use another backup: etcd-deploy backup list',
+      next: `the file is bad; use another backup: ${suggest`backup list`}`,
     })
   })
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 
 import { writeFiles } from '../../../base/durable-files.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { refuseReserved } from '../../../desired/client-certificate.ts'
 import { handoutFiles, newestOf, type HandoutFile } from '../../../pki/client-files.ts'
 import { noteExported } from '../../../pki/handed-out.ts'
@@ -27,7 +28,7 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
     const store = needStore(session)
     const leaf = newestOf(store, name)
     if (leaf === undefined) {
-      const next = `to issue one: etcd-deploy certs issue ${name}`
+      const next = `to issue one: ${suggest`certs issue ${name}`}`
       throw usageError(`there is no client certificate ${name}`, next)
     }
     if (store.isRevoked(leaf.serial)) session.printNote(`${name} is revoked: members reject it`)

@@ -1,4 +1,5 @@
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { isSameCa, signedBy } from '../../../pki/certificate.ts'
 import { readForeignCa, readForeignCrl, type CaSource } from '../../../pki/read-foreign-ca.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
@@ -46,7 +47,7 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     const subject = ca.certificate.subject
     if (store === undefined) {
       await session.state.importPki({ ca, revoked }, times)
-      printNote(`${cluster.pki.dir}: imported the CA "${subject}"; etcd-deploy up will issue certificates from it`)
+      printNote(`${cluster.pki.dir}: imported the CA "${subject}"; ${suggest`up`} will issue certificates from it`)
       return exitCode.done
     }
     const previous = store.authorities.find(({ certificate }) => isSameCa(certificate, ca.certificate))?.certificate
@@ -57,15 +58,15 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
       // Members read the CA only when they start. With the expired one, they would not let a single restarted member connect again.
       const install =
         previous.notAfter <= now
-          ? 'The old certificate has expired, so restart all members together: etcd-deploy stop, then etcd-deploy up'
-          : 'All certificates stay valid. To install it on the hosts, one member at a time: etcd-deploy up'
+          ? `The old certificate has expired, so restart all members together: ${suggest`stop`}, then ${suggest`up`}`
+          : `All certificates stay valid. To install it on the hosts, one member at a time: ${suggest`up`}`
       printNote(`${cluster.pki.dir}: renewed the CA "${subject}" until ${until}. ${install}`)
       return exitCode.done
     }
     printNote(
       generation === store.generation
         ? `the cluster already uses the CA "${subject}"`
-        : `${cluster.pki.dir}: imported the CA "${subject}"; to switch to it: etcd-deploy rotate-certs --ca --to imported`,
+        : `${cluster.pki.dir}: imported the CA "${subject}"; to switch to it: ${suggest`rotate-certs --ca --to imported`}`,
     )
     return exitCode.done
   })
@@ -79,7 +80,7 @@ function sourceOf({ cert, key, p12 }: ImportOptions): CaSource {
     cert !== undefined && p12 === undefined
       ? [
           'etcd-deploy signs the certificates of members itself, and needs the key of the CA for that',
-          'if your company gives its key to no one, let its CA sign: set tls.signer (docs/signer.md); or import none: etcd-deploy up creates a CA',
+          `if your company gives its key to no one, let its CA sign: set tls.signer (docs/signer.md); or import none: ${suggest`up`} creates a CA`,
         ]
       : [],
   )

@@ -1,3 +1,4 @@
+import { jsonText } from '../../../ui/json.ts'
 import type { CertificateEntry } from './entry.ts'
 import { certificateEntries } from './entries.ts'
 import { dueEntries, listJson } from './list-json.ts'
@@ -50,8 +51,7 @@ async function list(
   const now = new Date()
   const due = maxDays === undefined ? [] : dueEntries(entries, maxDays, now)
   const { stdout } = process
-  if (options.json === true)
-    answer(`${JSON.stringify(listJson(cluster.name, store, entries, due, { now, notSeen }))}\n`)
+  if (options.json === true) answer(`${jsonText(listJson(cluster.name, store, entries, due, { now, notSeen }))}\n`)
   else {
     const colors = await colorsOf('stdout')
     const lines = notSeen.map(

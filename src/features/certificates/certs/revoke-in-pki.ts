@@ -1,4 +1,5 @@
 import { refusedError, usageError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { ownClient } from '../../../inventory/rules.ts'
 import { nearest } from '../../../base/nearest.ts'
@@ -64,7 +65,7 @@ function bySerial(store: PkiStore, target: string): IssuedLeaf[] | string {
   const close = nearest(target, [...new Set(store.issued.map(({ name }) => name))])
   throw usageError(
     `no certificate has the name or serial ${target}`,
-    close === undefined ? 'to list all certificates: etcd-deploy certs list --all' : `did you mean ${close}?`,
+    close === undefined ? `to list all certificates: ${suggest`certs list --all`}` : `did you mean ${close}?`,
   )
 }
 
@@ -74,7 +75,7 @@ function refuseOwn(store: PkiStore, leaves: readonly IssuedLeaf[]): void {
   if (!leaves.some(({ serial }) => inUse.includes(serial))) return
   throw refusedError({
     message: `etcdctl on the hosts uses the certificate ${ownClient}`,
-    next: 'to replace it first: etcd-deploy rotate-certs --only client; then revoke the old one by its serial',
+    next: `to replace it first: ${suggest`rotate-certs --only client`}; then revoke the old one by its serial`,
   })
 }
 
@@ -90,8 +91,8 @@ function memberWarnings(
   const inUse = [...names].filter((name) => name === sharedLeafName || cluster.nodes.some((node) => node.name === name))
   return inUse.map((name) =>
     name === sharedLeafName
-      ? 'all members use this certificate: they could not reconnect to each other. To replace it first: etcd-deploy rotate-certs'
+      ? `all members use this certificate: they could not reconnect to each other. To replace it first: ${suggest`rotate-certs`}`
       : `${name} is a member: the others will reject its connections, but still connect to it. ` +
-        `To remove it from the cluster: etcd-deploy member remove ${name}`,
+        `To remove it from the cluster: ${suggest`member remove ${name}`}`,
   )
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { planRevocation, revoke } from './revoke-in-pki.ts'
 import { DeployError, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
@@ -91,7 +92,7 @@ async function pushRevocationList(
   if (missing.length === 0) return exitCode.done
   throw new DeployError({
     message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,
-    next: `to install it there later: ${change.operation === undefined ? 'etcd-deploy up' : 'run the same command again'}`,
+    next: `to install it there later: ${change.operation === undefined ? suggest`up` : 'run the same command again'}`,
   })
 }
 
@@ -119,8 +120,8 @@ async function prove(session: Session, store: PkiStore, leaf: StoredLeaf): Promi
     tried: `connect with serial ${leaf.serial}`,
     answered: 'the member accepted the connection',
     next: [
-      'to see whether members run with the settings of the inventory: etcd-deploy status',
-      'if they do not: etcd-deploy restart',
+      `to see whether members run with the settings of the inventory: ${suggest`status`}`,
+      `if they do not: ${suggest`restart`}`,
     ],
   })
 }

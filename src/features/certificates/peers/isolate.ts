@@ -1,4 +1,5 @@
 import { DeployError, refusedError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { needsPeerName } from '../../../desired/peer-port.ts'
 import { isSignedElsewhere } from '../../../desired/signed-certificates.ts'
 import { refusal, warningOn, type Problem } from '../../../engine/problem.ts'
@@ -32,7 +33,7 @@ export function checkPeerIsolation(cluster: Cluster, store: PkiStore | undefined
   return refusal({
     message:
       'members need new peer certificates to keep clients away from the peer port, but the key of the CA is lost',
-    next: 'replace the CA first, without downtime: etcd-deploy rotate-certs --ca',
+    next: `replace the CA first, without downtime: ${suggest`rotate-certs --ca`}`,
   })
 }
 
@@ -84,6 +85,6 @@ function refuseUnnamed(cluster: Cluster, observed: ObservedState): void {
   if (lacking.length === 0) return
   throw new DeployError({
     message: `the peer port still admits clients, because members lack their new peer certificates: ${lacking.map(({ name }) => name).join(', ')}`,
-    next: ['see why with: etcd-deploy status', 'then run the same command again'],
+    next: [`see why with: ${suggest`status`}`, 'then run the same command again'],
   })
 }

@@ -1,4 +1,5 @@
 import type { ErrorFacts } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { peerPortOf } from '../../../desired/peer-port.ts'
 import { reachedHosts } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
@@ -32,6 +33,6 @@ function notRestarted({ cluster, observed }: StatusFacts, pki: PkiStore | undefi
   return {
     code: 'peer-port-open',
     message: `the peer port of ${names.join(', ')} still admits clients: the restart for this change is missing`,
-    next: 'run the interrupted command again, or: etcd-deploy tls isolate-peers',
+    next: `run the interrupted command again, or: ${suggest`tls isolate-peers`}`,
   }
 }

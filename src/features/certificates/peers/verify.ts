@@ -1,4 +1,5 @@
 import { DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { memberLeafName } from '../../../desired/certificate-names.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import type { Session } from '../../../session/session.ts'
@@ -21,7 +22,7 @@ export async function provePeerIsolation(session: Session): Promise<void> {
       message: `the peer port of ${admitted.join(', ')} still admits the certificates of clients`,
       tried: 'connect with the certificate of etcdctl',
       answered: 'the member accepted the connection',
-      next: 'to see whether members run with the settings of the inventory: etcd-deploy status',
+      next: `to see whether members run with the settings of the inventory: ${suggest`status`}`,
     })
   if (refused.length > 0)
     emit({

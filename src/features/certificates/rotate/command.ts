@@ -1,4 +1,5 @@
 import { usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { OperationOptions } from '../../../session/operation/run.ts'
 import type { LeafKind } from '../../../pki/leaf.ts'
 import { withSession, type Session } from '../../../session/session.ts'
@@ -26,5 +27,5 @@ export function rotateCerts(options: RotateOptions): Promise<ExitCode> {
 
 function refuseWithoutTls({ cluster }: Pick<Session, 'cluster'>): void {
   if (cluster.tls.mode !== 'off') return
-  throw usageError(`${cluster.name} runs without TLS: it has no certificates`, 'etcd-deploy tls enable')
+  throw usageError(`${cluster.name} runs without TLS: it has no certificates`, suggest`tls enable`)
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import type { Renewal } from '../../../desired/renewal.ts'
 import type { EtcdStage, EtcdStep } from '../../../desired/state.ts'
 import { AnotherRun } from '../../../engine/locks.ts'
@@ -16,7 +17,7 @@ import { proveCertificates } from '../verify.ts'
 import type { ClusterChange } from '../../../session/cluster-change.ts'
 import { isUnfinished, liveRun } from '../../../session/live-run.ts'
 import { certificatesBeside } from '../../../session/operation/beside.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import { runStages } from '../../../session/run-stages.ts'
 import type { Session } from '../../../session/session.ts'
 import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
@@ -113,7 +114,7 @@ async function renewWith(
     ;({ observed } = await runStages(session, stages, options, { ...change, may: 'change', withoutUnreachable: true }))
   } finally {
     // Also after a failure, as pki/ gets the new certificates before the hosts.
-    await warnOfCopies(session, options, before, byHand)
+    await warnOfCopies(session, before, byHand)
   }
   const store = await session.state.openPkiToSign()
   // A cron job that changed nothing has nothing to verify.
@@ -156,12 +157,7 @@ async function refuseDeliveriesEarly(session: Session, options: RotateOptions): 
 }
 
 /** Clients without `deliver` still have their previous certificates, whose expiry `status` must still report. */
-async function warnOfCopies(
-  session: Session,
-  options: RotateOptions,
-  before: PkiStore | undefined,
-  names: readonly string[],
-): Promise<void> {
+async function warnOfCopies(session: Session, before: PkiStore | undefined, names: readonly string[]): Promise<void> {
   const store = before && names.length > 0 ? await session.state.openPkiToSign() : undefined
   if (before === undefined || store === undefined) return
   for (const name of names) {
@@ -172,7 +168,7 @@ async function warnOfCopies(
       type: 'warning',
       message: `the certificate of ${name} is renewed only in pki/: the client has one that expires on ${until}`,
       next: [
-        `write the new one, and copy it to the client: etcd-deploy certs export ${name} --format pem${namedInventory(options)}`,
+        `write the new one, and copy it to the client: ${suggest`certs export ${name} --format pem`}`,
         `or let this command deliver it: set tls.clients.${name}.deliver`,
       ],
     })
@@ -185,7 +181,7 @@ function warnOfCa({ emit }: Session, { ifExpiring = 30 }: RotateOptions, store: 
   emit({
     type: 'warning',
     message: `the new certificates expire with their CA, on ${ca.notAfter.toISOString().slice(0, 10)}`,
-    next: [`replace the CA: etcd-deploy rotate-certs --ca${store.next === undefined ? '' : ' --continue'}`],
+    next: [`replace the CA: ${suggest`rotate-certs --ca ${store.next !== undefined && '--continue'}`}`],
   })
 }
 
@@ -211,6 +207,6 @@ function isDelivered({ cluster }: Session, name: string): boolean {
 }
 
 function nightlyLine(options: RotateOptions): string {
-  if (options.lastThird === true) return `etcd-deploy maintain${namedInventory(options)}`
-  return `etcd-deploy rotate-certs --if-expiring ${options.ifExpiring ?? 30}d${namedInventory(options)}`
+  if (options.lastThird === true) return suggest`maintain`
+  return suggest`rotate-certs --if-expiring ${options.ifExpiring ?? 30}d`
 }

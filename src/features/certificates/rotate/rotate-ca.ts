@@ -1,4 +1,5 @@
 import { DeployError, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { NextCa } from '../../../pki/next-ca.ts'
@@ -12,7 +13,6 @@ import { observeHosts } from '../../../observe/hosts.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { waysOut } from '../../../preflight/unfinished.ts'
 import { exportForClients, renewHandedOut } from '../export-at-pause.ts'
-import { namedInventory } from '../../../session/options.ts'
 import { refuseMismatch } from '../../../session/preflight-run.ts'
 import { proveCertificates } from '../verify.ts'
 import type { RotateOptions } from './command.ts'
@@ -97,7 +97,7 @@ async function decide(
     ? (own?.told.length ?? 0) > 0 && (!handedOut || skipsPauses)
     : skipsPauses || caTargetOf(store, from) === 'trust the old'
   return {
-    record: recordOf(own, from, aborting, options),
+    record: recordOf(own, from, aborting),
     check: async () => {
       // A new rotation checks the clocks before it creates anything. Later, and on the way back, only new certificates depend on them.
       if (own === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
@@ -153,11 +153,11 @@ async function decide(
         await afterRun(session, options, 'all')
         return
       }
-      const abort = `etcd-deploy rotate-certs --ca --abort${namedInventory(options)}`
+      const abort = suggest`rotate-certs --ca --abort`
       const back = aborting || expired ? [] : [`to go back to the old CA instead: ${abort}`]
-      await exportForClients(session, after, pausedAt, { intent, next: finish(aborting, options), back, observed: now })
-      warnOfLeftSigner(session, after, finish(aborting, options))
-      deliveries.refuseIfHeld(rotationName, finish(aborting, options))
+      await exportForClients(session, after, pausedAt, { intent, next: finish(aborting), back, observed: now })
+      warnOfLeftSigner(session, after, finish(aborting))
+      deliveries.refuseIfHeld(rotationName, finish(aborting))
     },
   }
 }
@@ -216,8 +216,8 @@ function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, e
     return refusal({
       message: 'members have begun to trust only the new CA, so the rotation cannot be cancelled',
       next: [
-        'finish it: etcd-deploy rotate-certs --ca --continue',
-        'to replace the new CA afterwards: etcd-deploy rotate-certs --ca',
+        `finish it: ${suggest`rotate-certs --ca --continue`}`,
+        `to replace the new CA afterwards: ${suggest`rotate-certs --ca`}`,
       ],
     })
   if (expiry === undefined) return []
@@ -226,13 +226,13 @@ function checkWayBack(store: PkiStore, from: number, { abort }: RotateOptions, e
       message: 'certificates of the old signer have expired, and the inventory no longer names it',
       next: [
         'set tls.signer to the old signer again, then run the same command',
-        'or finish the rotation: etcd-deploy rotate-certs --ca --continue',
+        `or finish the rotation: ${suggest`rotate-certs --ca --continue`}`,
       ],
     })
   return refusal({
     message: 'the old CA has expired, so the rotation cannot be cancelled',
     answered: `valid until ${store.expiringCa(from).notAfter.toISOString()}`,
-    next: 'finish it: etcd-deploy rotate-certs --ca --continue',
+    next: `finish it: ${suggest`rotate-certs --ca --continue`}`,
   })
 }
 
@@ -262,7 +262,7 @@ function refuseUnfit({ cluster }: Session, store: PkiStore, observed: ObservedSt
       code,
       message,
       exitCode: error.exitCode,
-      next: ['go back to the old CA: etcd-deploy rotate-certs --ca --abort', ...next],
+      next: [`go back to the old CA: ${suggest`rotate-certs --ca --abort`}`, ...next],
     })
   }
 }
@@ -274,17 +274,12 @@ function nextCa({ cluster }: Session, observed: ObservedState, { to }: RotateOpt
 }
 
 /** Returns the record of the unfinished rotation with the direction of this command, or a new record. */
-function recordOf(
-  own: OperationRecord | undefined,
-  from: number,
-  aborting: boolean,
-  options: RotateOptions,
-): OperationRecord {
+function recordOf(own: OperationRecord | undefined, from: number, aborting: boolean): OperationRecord {
   const direction = aborting ? 'back' : 'forward'
-  const about = { args: { ...(own?.args ?? { from }), direction }, finish: finish(aborting, options) }
+  const about = { args: { ...(own?.args ?? { from }), direction }, finish: finish(aborting) }
   return own === undefined ? beginOperation({ name: rotationName, ...about }) : { ...own, ...about }
 }
 
-function finish(aborting: boolean, options: RotateOptions): string {
-  return `etcd-deploy rotate-certs --ca ${aborting ? '--abort ' : ''}--continue${namedInventory(options)}`
+function finish(aborting: boolean): string {
+  return suggest`rotate-certs --ca ${aborting && '--abort'} --continue`
 }

@@ -2,13 +2,14 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { combineErrors, DeployError, exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { Certificate } from '../../../pki/certificate.ts'
 import type { PendingRequest } from '../../../pki/signer/pending.ts'
 import { readCertificateFile } from '../../../pki/signer/read-file.ts'
 import { labelOf } from '../../../pki/signer/request.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { withLocalSession } from '../../../session/local-session.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import { outstanding, refuseUnlessByHand } from './by-hand.ts'
 
 /** Keeps the good answers even if others are wrong, so that only those go back to the CA. Changes no host. */
@@ -26,9 +27,7 @@ export function certsAccept(paths: readonly string[], options: CommonOptions): P
     const open = outstanding(store)
     if (open.length > 0) printNote(`still outstanding: ${open.map(labelOf).join(', ')}`)
     else if (store.signing.pending.length > 0)
-      printNote(
-        `all requests are answered: run the paused command again, or else etcd-deploy up${namedInventory(options)}`,
-      )
+      printNote(`all requests are answered: run the paused command again, or else ${suggest`up`}`)
     if (errors.length > 0) throw combineErrors(errors, `${errors.length} answers were not accepted`)
     return exitCode.done
   })
@@ -86,7 +85,7 @@ function unrequested({ subject }: Certificate, file: string): DeployError {
     message: `${file}: no outstanding request has the key of "${subject}"`,
     next: [
       'the CA must sign the request file itself, not create a key of its own',
-      'to write the outstanding requests again: etcd-deploy certs request --out DIR',
+      `to write the outstanding requests again: ${suggest`certs request --out DIR`}`,
     ],
     exitCode: exitCode.usage,
   })

@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path'
 
 import { writeFiles } from '../../../base/durable-files.ts'
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { ClusterPki } from '../../../desired/cluster-pki.ts'
 import { issueTimes } from '../../../desired/issue-times.ts'
 import { refuse } from '../../../engine/refuse.ts'
@@ -13,7 +14,7 @@ import { refuseUnwritable } from '../../../pki/writable.ts'
 import { checkPkiMatch } from '../../../preflight/pki-match.ts'
 import { sharedCaProblems } from '../../../preflight/signer.ts'
 import { withLocalSession } from '../../../session/local-session.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import { refuseMismatch } from '../../../session/preflight-run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { countText } from '../../../ui/units.ts'
@@ -51,7 +52,7 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
     note(
       files.length === 0
         ? 'no request is due'
-        : `give ${countText(files.length, 'request')} to the CA, then take its answers: etcd-deploy certs accept FILES${namedInventory(options)}`,
+        : `give ${countText(files.length, 'request')} to the CA, then take its answers: ${suggest`certs accept FILES`}`,
     )
     return exitCode.done
   })

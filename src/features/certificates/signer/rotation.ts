@@ -1,4 +1,5 @@
 import { usageError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { refuseForbidden } from '../../../desired/ca-limits.ts'
 import { peerPortOf } from '../../../desired/peer-port.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
@@ -33,7 +34,7 @@ export function checkMoveToSigner(cluster: Cluster, store: PkiStore): Problem[] 
       code: 'peer-port-open',
       message:
         'a separate CA keeps clients away from the peer port now; with one signer for both, they could get around their roles',
-      next: "set tls.signer.for: ['server'], or set peer-cert-allowed-cn for all members, and run etcd-deploy up first",
+      next: `set tls.signer.for: ['server'], or set peer-cert-allowed-cn for all members, and run ${suggest`up`} first`,
     })
   return sharedCaProblems(cluster)
 }

@@ -1,4 +1,5 @@
 import { DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { memberLeafName } from '../../../desired/certificate-names.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { usableClients } from '../../../desired/revoked-clients.ts'
@@ -86,12 +87,12 @@ function requestLines({ certificateRequests = [] }: Json, colors: Colors): strin
     const expiry =
       first('notAfter') === undefined ? '' : `; the first present certificate expires on ${first('notAfter')}`
     const [what, next] = {
-      due: ['requests are due', 'write them for the CA: etcd-deploy certs request --out DIR'],
+      due: ['requests are due', `write them for the CA: ${suggest`certs request --out DIR`}`],
       outstanding: [
         `requests are outstanding since ${first('since')}`,
-        'take the answers of the CA: etcd-deploy certs accept FILES; or forget the requests: etcd-deploy certs request --discard',
+        `take the answers of the CA: ${suggest`certs accept FILES`}; or forget the requests: ${suggest`certs request --discard`}`,
       ],
-      accepted: ['answers are accepted, but not in use', 'run the paused command again, or else: etcd-deploy up'],
+      accepted: ['answers are accepted, but not in use', `run the paused command again, or else: ${suggest`up`}`],
     }[state]
     return [markedLine('!', null, `${what}: ${which}${expiry}`, colors), `    ${next}`]
   })

@@ -1,4 +1,5 @@
 import type { ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import { isHttps, enablingTls } from './tls-stages.ts'
 import type { Cluster } from '../../../inventory/model.ts'
@@ -12,7 +13,6 @@ import { confirmRestarts } from '../../../session/confirm.ts'
 import { PauseDeliveries } from '../pause-deliveries.ts'
 import { editInventoryFile } from '../../../session/inventory/edit.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
-import { namedInventory } from '../../../session/options.ts'
 import { refuseEarly } from '../../../session/preflight-run.ts'
 import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
@@ -33,7 +33,7 @@ export function tlsEnable(options: TlsEnableOptions): Promise<ExitCode> {
       name: operationName,
       confirmClaim: ({ args }) => {
         const isRepeated = options.continue !== true && modeOf(session.cluster, undefined, options) === args['mode']
-        return confirmedIf(options.abort === true || isRepeated, { finish: finishOf(options) })
+        return confirmedIf(options.abort === true || isRepeated, { finish: finishOf() })
       },
       cancellation: { undo: () => undo(session) },
       observe: () => observeHosts(session),
@@ -62,7 +62,7 @@ async function decide(
   }
   const mode = modeOf(before, own, options)
   const cluster = { ...before, tls: { ...before.tls, mode } }
-  const finish = finishOf(options)
+  const finish = finishOf()
   const passes = options.continue === true || options.pause === false
   const deliveries = new PauseDeliveries(cluster, options)
   return {
@@ -97,8 +97,8 @@ async function decide(
   }
 }
 
-function finishOf(options: TlsEnableOptions): string {
-  return `etcd-deploy tls enable --continue${namedInventory(options)}`
+function finishOf(): string {
+  return suggest`tls enable --continue`
 }
 
 function modeOf(cluster: Cluster, own: OperationRecord | undefined, options: TlsEnableOptions): 'mutual' | 'server' {

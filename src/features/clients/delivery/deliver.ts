@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { apply } from '../../../engine/apply.ts'
 import type { Emit } from '../../../engine/events.ts'
 import { hostOf } from '../../../engine/observe.ts'
@@ -7,7 +8,7 @@ import { runScript } from '../../../engine/run-script.ts'
 import type { Delivery } from '../../../inventory/model.ts'
 import { newestOf } from '../../../pki/client-files.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 import {
   compareDeliveries,
@@ -35,7 +36,7 @@ async function deliverCertificates(
   session: Session,
   options: AfterRunOptions,
   failsOn: FailsOn,
-  again = `etcd-deploy up${namedInventory(options)}`,
+  again = suggest`up`,
 ): Promise<AfterRunResult> {
   const { emit, changed } = session
   const store = await session.state.openPki()

@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path'
 
 import { exitCode, usageError, DeployError, type ExitCode } from '../../../base/errors.ts'
+import { suggest, suggestAsIs } from '../../../base/suggest.ts'
 import { clientUrls } from '../../../etcd/urls.ts'
 import { atLeast } from '../../../etcd/releases/versions.ts'
 import { nodeEntry } from '../../../inventory/source/node-entry.ts'
@@ -10,7 +11,7 @@ import { accessOf, clientOfUser, loginFor, loginNotes } from './login.ts'
 import { dnsRecords } from './dns-records.ts'
 import { checksClientPort, haproxyConfig, listenPlace, listenWarnings } from './haproxy.ts'
 import { commonServerNames, sniOf } from './server-names.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import { prometheusName, refuseReserved } from '../../../desired/client-certificate.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { leafPath } from '../../../pki/files.ts'
@@ -50,14 +51,14 @@ export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
     else process.stdout.write(settingsFor(session, options.for, access, options))
     if (options.for === 'kubeadm' && !atLeast(cluster.version, leastForKubeadm))
       session.printNote(
-        `kubeadm 1.34 and later needs etcd ${leastForKubeadm} or later, and this cluster has ${cluster.version}: see etcd-deploy upgrade --help`,
+        `kubeadm 1.34 and later needs etcd ${leastForKubeadm} or later, and this cluster has ${cluster.version}: see ${suggestAsIs`upgrade --help`}`,
       )
     for (const note of loginNotes(login, options, client)) session.printNote(note)
     warnOfMissing(session)
     const isDelivered = cluster.deliveries?.some((each) => each.client === client && each.directory === dir) === true
     if (client !== undefined && dir !== undefined && !isDelivered)
       session.printNote(
-        `copy the files of the client certificate to ${dir} on each machine of the client; write them with: etcd-deploy certs export ${client} --format pem --out DIR${namedInventory(options)}`,
+        `copy the files of the client certificate to ${dir} on each machine of the client; write them with: ${suggest`certs export ${client} --format pem --out DIR`}`,
       )
     return Promise.resolve(exitCode.done)
   })
@@ -81,7 +82,7 @@ function settingsFor(session: LocalSession, program: Program, access: ClientAcce
   const sni = sniOf(names)
   if (program === 'apisix' && access.caFile !== undefined && sni === undefined)
     printNote(
-      'APISIX needs a DNS name that the certificates of all members contain: add one to tls.sans, then run: etcd-deploy up',
+      `APISIX needs a DNS name that the certificates of all members contain: add one to tls.sans, then run: ${suggest`up`}`,
     )
   if (program === 'milvus')
     printNote('the variable ETCD_ENDPOINTS overrides etcd.endpoints: remove it from the environment of Milvus')
@@ -154,7 +155,7 @@ function filesInPki({ tls }: Cluster, store: PkiStore, requested: string | undef
   if (leaf === undefined)
     throw new DeployError({
       message: `${store.folder} has no client certificate for ${client} yet`,
-      next: client === adminName ? 'create it with: etcd-deploy up' : issueIt(client),
+      next: client === adminName ? `create it with: ${suggest`up`}` : issueIt(client),
     })
   const certFile = leafPath(store.folder, leaf)
   return { client, files: { caFile, certFile, keyFile: certFile.replace(/\.crt$/, '.key') } }
@@ -167,12 +168,12 @@ function trustedCa({ trusted, authorities, folder }: PkiStore): string {
   if (only !== undefined && others.length === 0) return join(folder, String(only.revision), 'ca.crt')
   throw new DeployError({
     message: 'clients must trust two CAs during a CA rotation, and pki/ has no file with both',
-    next: 'write such a file with etcd-deploy certs export NAME --format pem --out DIR, then add --dir DIR',
+    next: `write such a file with ${suggest`certs export NAME --format pem --out DIR`}, then add --dir DIR`,
   })
 }
 
 function issueIt(client: string): string {
-  return `issue it with: etcd-deploy certs issue ${client}`
+  return `issue it with: ${suggest`certs issue ${client}`}`
 }
 
 function usableClient(store: PkiStore, name: string | undefined): string | undefined {
@@ -195,7 +196,7 @@ function onlyClient(store: PkiStore): string {
   if (only === undefined)
     throw new DeployError({
       message: `no client certificate has been issued yet${usableClients(store).length > 0 ? ', except for Prometheus' : ''}`,
-      next: 'issue one with: etcd-deploy certs issue NAME; or add the client to tls.clients in the inventory and run etcd-deploy up',
+      next: `issue one with: ${suggest`certs issue NAME`}; or add the client to tls.clients in the inventory and run ${suggest`up`}`,
     })
   if (others.length === 0) return only
   throw usageError(

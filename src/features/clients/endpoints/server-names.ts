@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { memberLeafName } from '../../../desired/certificate-names.ts'
 import { isAddress } from '../../../inventory/address.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
@@ -27,7 +28,7 @@ export function covers(names: readonly string[], name: string): boolean {
 export function toAddNames({ tls }: Cluster, names: readonly string[]): string {
   const unlisted = names.filter((name) => !tls.sans.includes(name)).map((name) => `'${name}'`)
   const edit = unlisted.length === 0 ? '' : `add ${unlisted.join(' and ')} to tls.sans in the inventory, then `
-  return `${edit}run: etcd-deploy up`
+  return `${edit}run: ${suggest`up`}`
 }
 
 /** Returns a name by which a client can verify every member. */

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { usableClients } from '../../../desired/revoked-clients.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { followsLifetime } from '../../../observe/follows-lifetime.ts'
@@ -49,7 +50,7 @@ export function clientCertificates(
       const days = daysLeft(certificate, now)
       if (days < -forgottenAfterDays && !Object.hasOwn(tls.clients, client)) return []
       const isRenewed = (store.leaf(client, 'client') ?? leaf).serial !== leaf.serial
-      const next = `etcd-deploy certs ${isRenewed ? `export ${client} --format pem` : `issue ${client}`}`
+      const next = isRenewed ? suggest`certs export ${client} --format pem` : suggest`certs issue ${client}`
       return [
         {
           client,
@@ -73,7 +74,7 @@ function clientLines({ clientCertificates: all = [] }: Json, colors: Colors): st
       return [
         markedLine('!', null, `the client certificate of ${client} ${when} (${notAfter.slice(0, 10)})`, colors),
         `    write the next one, and copy it to the client: ${next}`,
-        `    if the client is gone: etcd-deploy certs revoke ${client}`,
+        `    if the client is gone: ${suggest`certs revoke ${client}`}`,
       ]
     })
 }

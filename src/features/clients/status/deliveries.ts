@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { followsLifetime } from '../../../observe/follows-lifetime.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
 import type { Colors } from '../../../ui/colors.ts'
@@ -62,8 +63,8 @@ function deliveryLines({ deliveries = [], operation }: Json & { operation: objec
     const subject = `the client certificate of ${client}`
     if (notSeen !== null) return [markedLine('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
     const when = (daysLeft ?? 0) < 0 ? 'has expired' : `expires in ${countText(daysLeft ?? 0, 'day')}`
-    const expiry = `${subject} ${when} (${notAfter?.slice(0, 10)}): etcd-deploy rotate-certs --if-expiring 30d`
-    const deliver = operation === null ? ['    to deliver it: etcd-deploy up'] : []
+    const expiry = `${subject} ${when} (${notAfter?.slice(0, 10)}): ${suggest`rotate-certs --if-expiring 30d`}`
+    const deliver = operation === null ? [`    to deliver it: ${suggest`up`}`] : []
     return [
       ...(due ? [markedLine('!', host, expiry, colors)] : []),
       ...(differs === null ? [] : [markedLine('±', host, `${subject}: ${differs}`, colors), ...deliver]),

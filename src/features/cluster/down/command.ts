@@ -1,4 +1,5 @@
 import { exitCode, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
@@ -80,7 +81,7 @@ function refuseReachable({ cluster, connections }: Session, without: ReadonlySet
   if (node === undefined) return
   throw usageError(
     `--without ${node.name}: this host is reachable, so down removes its member too`,
-    `to remove only one member and keep the others: etcd-deploy member remove ${node.name}`,
+    `to remove only one member and keep the others: ${suggest`member remove ${node.name}`}`,
   )
 }
 
@@ -90,7 +91,7 @@ function checkAddresses(cluster: Cluster, observed: ObservedState, without: Read
   return [
     ...wrongHostProblems(cluster, observed),
     ...vacant.map((host) =>
-      vacantHostProblem(cluster, host, `or, if its host is lost: etcd-deploy down --without ${host.member.id}`),
+      vacantHostProblem(cluster, host, `or, if its host is lost: ${suggest`down --without ${host.member.id}`}`),
     ),
   ]
 }
@@ -111,7 +112,8 @@ async function confirmUnlisted(
   const names = ignored.map(memberText).join(', ')
   const [verb, pronoun] = ignored.length === 1 ? ['is', 'it'] : ['are', 'them']
   const fate = `${names} ${fateAlone(observed, ignored)}`
-  const flag = `--without ${ignored.map(labelOf).join(',')}`
+  const labels = ignored.map(labelOf).join(',')
+  const flag = `--without ${labels}`
   await confirmedOr(
     ask,
     { question: `${names} ${verb} not in the inventory. ${fate}. Remove only the others?`, flag },
@@ -122,7 +124,7 @@ async function confirmUnlisted(
       answered: `${fate}, and its host cannot join another cluster before down has cleaned it up`,
       next: [
         ...ignored.flatMap((member) => unlistedAdvice(cluster, observed, member)),
-        `or ignore ${pronoun}: etcd-deploy down ${flag}`,
+        `or ignore ${pronoun}: ${suggest`down --without ${labels}`}`,
       ],
     }),
   )

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { bringBinaries } from '../../../desired/fetch-binaries.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
@@ -22,7 +23,7 @@ export async function lacksBinaries({ cluster, emit, signal }: Session, observed
   emit({
     type: 'warning',
     message: `the binaries stay in ${paths.bin} for a restore, as the controller does not have etcd ${version}${brought === 'not-at-hand' ? '' : `: ${brought.message}`}`,
-    next: [`to delete them: etcd-deploy exec --sudo -- rm -f ${own.join(' ')}`],
+    next: [`to delete them: ${suggest`exec --sudo -- rm -f ${own}`}`],
   })
   return true
 }

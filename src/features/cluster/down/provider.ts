@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { hostsProvider, type HostsProvider } from '../../../session/hosts-provider.ts'
 import { hostProbe } from '../../../observe/probe/host.ts'
@@ -33,7 +34,7 @@ export function downProvider(
         const isLost = without.has(node.name)
         const also = [
           ...(isLost
-            ? [`a restore without this host needs: etcd-deploy snapshot restore FILE --gone ${node.name}`]
+            ? [`a restore without this host needs: ${suggest`snapshot restore FILE --gone ${node.name}`}`]
             : ifLost(node.name)),
           `if this host ever starts again, its member accepts writes; to stop it, run there as root: systemctl disable --now ${cluster.service.name}`,
         ]
@@ -58,7 +59,7 @@ export function downProvider(
 
 function waysOfDown(name: string): string[] {
   return [
-    `if this host is lost permanently: etcd-deploy down --without ${name}`,
-    `or, to restore a snapshot without it: etcd-deploy snapshot restore --replace FILE --gone ${name}`,
+    `if this host is lost permanently: ${suggest`down --without ${name}`}`,
+    `or, to restore a snapshot without it: ${suggest`snapshot restore --replace FILE --gone ${name}`}`,
   ]
 }

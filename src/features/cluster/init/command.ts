@@ -1,6 +1,7 @@
-import { basename, dirname } from 'node:path'
+import { dirname } from 'node:path'
 
 import { combineErrors, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { examineInventory, refusal } from '../../../inventory/resolve.ts'
 import { sourceText } from '../../../inventory/source/print.ts'
@@ -82,12 +83,11 @@ export default defineInventory(${sourceText(raw)})
 }
 
 function outcome(file: string, { kind, file: helping, advice }: EditorHelp): string[] {
-  const named = basename(file) === 'inventory.ts' ? '' : ` -i ${basename(file)}`
   return [
     `✔ ${file}: written`,
     ...(kind === 'written' ? [`✔ ${helping}: written`] : []),
     ...(advice === undefined ? [] : [`for code completion in your editor, ${advice}`]),
-    `next: etcd-deploy plan${named}, then etcd-deploy up${named}`,
+    `next: ${suggest`plan`}, then ${suggest`up`}`,
   ]
 }
 

@@ -1,5 +1,6 @@
 import { DeployError } from '../../../base/errors.ts'
 import { shellFile } from '../../../base/shell-file.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { timeForSize } from '../../../base/time-for-size.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
@@ -46,7 +47,7 @@ function verifyChecksum({ connections, signal, emit }: Session, name: string, fi
         message: `${name} is damaged`,
         tried: `read ${path}`,
         answered: stderr.trim() || 'it does not match its checksum',
-        next: 'use another backup: etcd-deploy backup list',
+        next: `use another backup: ${suggest`backup list`}`,
       })
   })
 }

@@ -1,6 +1,7 @@
 import { existsSync, rmSync } from 'node:fs'
 
 import { DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import type { Session } from '../../../session/session.ts'
 import { downloadFile } from '../../../session/transfer/download.ts'
@@ -21,7 +22,7 @@ export async function keepCopy(session: Session, { of, to }: Copy): Promise<bool
   const { connections, emit, signal } = session
   const { host, inode } = of
   const fail = (cause: string): false => {
-    const next = ['to save the present data instead: etcd-deploy snapshot save FILE']
+    const next = [`to save the present data instead: ${suggest`snapshot save FILE`}`]
     emit({ type: 'warning', code: 'copy-not-fetched', host, message: `${to} was not saved: ${cause}`, next })
     return false
   }

@@ -1,3 +1,4 @@
+import { suggest, words } from '../../../base/suggest.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster, NodeName } from '../../../inventory/model.ts'
@@ -43,11 +44,11 @@ export function lostMembers(
   })
 }
 
-/** A second restore of the same data would drop every write since the first. `inventory`: the option that names it, or empty. */
-export function checkNoneLost(lost: readonly NodeName[], observed: ObservedState, inventory: string): Problem[] {
+/** A second restore of the same data would drop every write since the first. */
+export function checkNoneLost(lost: readonly NodeName[], observed: ObservedState): Problem[] {
   if (lost.length === 0) return []
   const silent = lost.filter((name) => reached(observed, name) === undefined)
-  const recover = `etcd-deploy recover${silent.length === 0 ? '' : ` --gone ${silent.join(',')}`}${inventory}`
+  const recover = suggest`recover ${silent.length > 0 && words`--gone ${silent.join(',')}`}`
   return refusal({
     code: 'restored-member-lost',
     message:

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { MemberEntry } from '../../../etcd/etcdctl-output.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { peerUrl } from '../../../etcd/urls.ts'
@@ -72,7 +73,7 @@ export async function awaitMembers(forming: Forming, before: ObservedState): Pro
       throw new DeployError({
         message: 'the new cluster has served, but no member serves now',
         tried: 'start the members, and read a key through each',
-        next: ['find the cause: etcd-deploy status', 'fix it, then run the same command again'],
+        next: [`find the cause: ${suggest`status`}`, 'fix it, then run the same command again'],
       })
     await sleep(1000, undefined, { signal })
   }

@@ -4,7 +4,6 @@ import { layoutOf } from '../../../etcd/layout.ts'
 import { reached, reachedHosts } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { checkUnfinished, recordedOperation } from '../../../preflight/unfinished.ts'
-import { namedInventory } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 import { checkNoneLost, lostMembers } from '../on-hosts/lost-members.ts'
 import { namedGone } from '../restore/gone.ts'
@@ -37,7 +36,6 @@ export async function lostRestore(
     ([name, on]) => !lost.includes(name) && on.files.has(layoutOf(cluster).wasReady),
   )
   const isRepeated = recorded.from !== undefined && options.from === recorded.from && mayHaveWrites
-  if (own !== undefined && (!isConfirmed || isRepeated))
-    refuse(session, checkNoneLost(lost, observed, namedInventory(options)))
+  if (own !== undefined && (!isConfirmed || isRepeated)) refuse(session, checkNoneLost(lost, observed))
   return record
 }

@@ -1,4 +1,4 @@
-import { quoteFileName } from '../../../base/quote.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { refusal, refusalOn, type Problem } from '../../../engine/problem.ts'
 import { quorumOf } from '../../../etcd/quorum.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
@@ -21,9 +21,9 @@ export function checkNoLeader({ service }: Cluster, observed: ObservedState): Pr
       message: `the cluster has not lost its quorum: ${led.map(([name]) => name).join(', ')} ${led.length === 1 ? 'sees' : 'see'} a leader`,
       tried: 'ask each member for its leader',
       next: [
-        'to see what is wrong: etcd-deploy status',
-        'to replace a dead member without losing a write: etcd-deploy member replace NODE',
-        'to return to older data: etcd-deploy snapshot restore --replace FILE',
+        `to see what is wrong: ${suggest`status`}`,
+        `to replace a dead member without losing a write: ${suggest`member replace NODE`}`,
+        `to return to older data: ${suggest`snapshot restore --replace FILE`}`,
       ],
     })
   // A learner holds no elections, so it never forgets its last leader. After a start, a member becomes ready only with a leader.
@@ -35,7 +35,7 @@ export function checkNoLeader({ service }: Cluster, observed: ObservedState): Pr
         tried: 'ask the member for its leader',
         answered: etcd?.trouble,
         next: [
-          `if it serves no clients, stop it: etcd-deploy exec --sudo --on ${name} -- systemctl stop ${service.name}`,
+          `if it serves no clients, stop it: ${suggest`exec --sudo --on ${name} -- systemctl stop ${service.name}`}`,
           'then run the same command again, which starts it to look for a leader',
         ],
       }),
@@ -55,8 +55,8 @@ export function checkQuorumIsLost(cluster: Cluster, total: number, observed: Obs
     tried: 'count the members that have their data and do not crash',
     answered: `quorum needs ${quorumOf(voters)} of ${voters} members; found ${able.join(', ')}`,
     next: [
-      `if they are stopped: etcd-deploy start --on ${able.join(',')}`,
-      'if they run, find out why they elect no leader: etcd-deploy status',
+      `if they are stopped: ${suggest`start --on ${able.join(',')}`}`,
+      `if they run, find out why they elect no leader: ${suggest`status`}`,
       // From 3.5 on, etcd does not list its members without quorum.
       'if one of them was being added and has no vote yet: stop its service, delete it from the inventory, and run the same command again',
     ],
@@ -75,7 +75,7 @@ export function checkHostsAreLeft({ nodes }: Cluster, gone: readonly Node[]): Pr
     next: [
       'check the network of the controller first',
       'if all hosts are lost, enter new ones in the inventory, and get the newest copy of a backup',
-      `then restore it: etcd-deploy recover --gone ${namesOf(gone).join(',')} --from FILE`,
+      `then restore it: ${suggest`recover --gone ${namesOf(gone).join(',')} --from FILE`}`,
     ],
   })
 }
@@ -88,8 +88,8 @@ export function checkStillStopped(observed: ObservedState, survivors: readonly s
       refusalOn(name, {
         message: 'the old cluster has had a quorum again since its data was copied',
         next: [
-          'to keep the old cluster: etcd-deploy recover --abort',
-          'if that is too late: etcd-deploy snapshot save FILE, etcd-deploy down, etcd-deploy snapshot restore FILE',
+          `to keep the old cluster: ${suggest`recover --abort`}`,
+          `if that is too late: ${suggest`snapshot save FILE`}, ${suggest`down`}, ${suggest`snapshot restore FILE`}`,
         ],
       }),
     )
@@ -105,12 +105,12 @@ export function checkSameRecovery(
   if (left === 0)
     return refusal({
       message: 'no host of the inventory answers',
-      next: `if they are lost too, enter new ones, run etcd-deploy down, and then: etcd-deploy snapshot restore ${quoteFileName(file)}`,
+      next: `if they are lost too, enter new ones, run ${suggest`down`}, and then: ${suggest`snapshot restore ${file}`}`,
     })
   if (from !== recorded.from)
     return refusal({
       message: `this recovery has begun with the data of ${label}, which cannot be changed any more`,
       next: ['run the same command without --from', startOver('FILE')],
     })
-  return hasEnded ? checkSameMembers({ cluster }, recorded, startOver(quoteFileName(file))) : []
+  return hasEnded ? checkSameMembers({ cluster }, recorded, startOver(file)) : []
 }

@@ -1,4 +1,5 @@
 import { refusedError, type DeployError } from '../../../base/errors.ts'
+import { suggest, type Suggestion } from '../../../base/suggest.ts'
 
 /** Data from which the new cluster can be formed. Its raft term is of no use here, as that rises with every failed election. */
 export interface Source {
@@ -21,7 +22,11 @@ export interface Source {
  * Returns the source that `from` names, or the one with the highest revision. A survivor wins against a backup with the same revision, as
  * leases and users change without a new revision. `command`: the command line without `--from`.
  */
-export function chooseSource<T extends Source>(sources: readonly T[], from: string | undefined, command: string): T {
+export function chooseSource<T extends Source>(
+  sources: readonly T[],
+  from: string | undefined,
+  command: Suggestion,
+): T {
   const readable = newestFirst(sources)
   const chosen = readable.find(({ name, isOfOtherCluster }) =>
     from === undefined ? isOfOtherCluster !== true : name === from,
@@ -33,16 +38,16 @@ export function chooseSource<T extends Source>(sources: readonly T[], from: stri
 }
 
 /** The refusal that lists the sources from which the user can choose. */
-export function noChoice(message: string, sources: readonly Source[], command: string): DeployError {
+export function noChoice(message: string, sources: readonly Source[], command: Suggestion): DeployError {
   return refusedError({
     message,
     tried: 'read the survivors and the backups on the hosts',
     answered: sources.map(sourceText).join('\n') || undefined,
     next: [
       ...newestFirst(sources).map(
-        ({ name, revision }) => `to continue at revision ${revision}: ${command} --from ${name}`,
+        ({ name, revision }) => `to continue at revision ${revision}: ${suggest`${command} --from ${name}`}`,
       ),
-      `to restore the newest backup that you keep elsewhere: ${command} --from FILE`,
+      `to restore the newest backup that you keep elsewhere: ${suggest`${command} --from FILE`}`,
     ],
   })
 }

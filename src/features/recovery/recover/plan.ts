@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 
-import { quoteFileName } from '../../../base/quote.ts'
+import { suggest, words, type Suggestion } from '../../../base/suggest.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { refusedError, usageError, type DeployError } from '../../../base/errors.ts'
@@ -12,7 +12,6 @@ import { abortLine } from '../../../preflight/unfinished.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { forgetStopped, reportGone } from '../../../session/forget-ended.ts'
 import type { Plan } from '../../../session/operation/run.ts'
-import { namedInventory } from '../../../session/options.ts'
 import { copiesIn } from '../../backups/api.ts'
 import { checkGone, checkSilent, confirmGone, namedGone } from '../restore/gone.ts'
 import { checkOldMembers, warnOfReplaced } from '../restore/old-cluster.ts'
@@ -60,14 +59,14 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
   if (settled === undefined && ofCopies !== undefined && (from === undefined || copiesIn(resolve(from)) === undefined))
     throw usageError(
       '--cluster-id needs a directory of copies in --from',
-      'for a backup on the hosts, give its name in --from; to see the names: etcd-deploy backup list',
+      `for a backup on the hosts, give its name in --from; to see the names: ${suggest`backup list`}`,
     )
   const withoutJournal = options.journal === false || earlier?.withoutJournal
-  const command = `etcd-deploy recover${goneOption(now)}${withoutJournal ? ' --no-journal' : ''}${namedInventory(options)}`
+  const command = words`recover ${goneOption(now)} ${withoutJournal === true && '--no-journal'}`
   const skipHashCheck = options.skipHashCheck === true
-  const unproven = skipHashCheck ? ' --skip-hash-check' : ''
-  const chosenId = ofCopies === undefined ? '' : ` --cluster-id ${quoteFileName(ofCopies)}`
-  const finish = from === undefined ? command : `${command} --from ${quoteFileName(from)}${unproven}${chosenId}`
+  const chosenId = ofCopies !== undefined && words`--cluster-id ${ofCopies}`
+  const chosen = from !== undefined && words`--from ${from} ${skipHashCheck && '--skip-hash-check'} ${chosenId}`
+  const finish = suggest`${command} ${chosen}`
   const record = await recordOf(whole, found, now, {
     name: recoverName,
     finish,
@@ -136,8 +135,8 @@ function nothingToRecover({ cluster }: Session, options: RecoverOptions, { store
   const source =
     options.from === undefined || survivors.includes(options.from)
       ? undefined
-      : `${quoteFileName(options.from)}${options.skipHashCheck === true ? ' --skip-hash-check' : ''}`
-  const restore = (what: string): string => `etcd-deploy snapshot restore ${what}${namedInventory(options)}`
+      : words`${options.from} ${options.skipHashCheck === true && '--skip-hash-check'}`
+  const restore = (what: string | Suggestion): string => suggest`snapshot restore ${what}`
   const ofEmptyHosts = [
     `to form a new cluster from a snapshot${store === undefined ? ', with a new CA for all clients' : ''}: ${restore(source ?? 'FILE')}`,
     ...(source === undefined ? [`or from the newest backup on the hosts: ${restore('--latest')}`] : []),

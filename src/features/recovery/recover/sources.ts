@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 
 import { usageError } from '../../../base/errors.ts'
+import type { Suggestion } from '../../../base/suggest.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import type { NodeName } from '../../../inventory/model.ts'
@@ -42,7 +43,7 @@ export interface Search {
   /** The value of `--cluster-id`. */
   ofCopies: string | undefined
   /** The command line without `--from`. */
-  command: string
+  command: Suggestion
   /** Unfinished restores through one member that cannot be completed. */
   attempts: readonly Pick<Restoration, 'clusterId' | 'survivors'>[]
 }

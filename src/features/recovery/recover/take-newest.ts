@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { NodeName } from '../../../inventory/model.ts'
@@ -74,7 +75,7 @@ async function choose(
     emit({
       type: 'warning',
       message: 'the survivors stay stopped, with their data in place',
-      next: ['to start them without a recovery: etcd-deploy up'],
+      next: [`to start them without a recovery: ${suggest`up`}`],
     })
   refuse(session, problems)
   return { ...chosen, data }

@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs'
 
+import { suggest } from '../../../base/suggest.ts'
 import type { DesiredSnapshot } from '../../../desired/state.ts'
 import { endIntent } from '../../../engine/intent.ts'
-import type { OperationRecord } from '../../../engine/operation.ts'
+import { finishCommand, type OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import type { Outcome } from '../../../engine/run-context.ts'
 import { DeployError, DeployErrors, refusedError } from '../../../base/errors.ts'
@@ -10,7 +11,7 @@ import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.t
 import type { ObservedState } from '../../../observe/state.ts'
 import { endMembers } from '../../cluster/api.ts'
 import type { RunAbout } from '../../../session/operation/run.ts'
-import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
 import { runStages, warnOfUnfinished } from '../../../session/run-stages.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
@@ -107,7 +108,7 @@ async function recordedData(
   if (found !== undefined && found.sha256 === sha256) return found
   throw refusedError({
     message: `${file} is missing or was changed, but members may already have its data`,
-    next: [`get the file from ${controller}, or resume there: ${finish}`, startOver('FILE')],
+    next: [`get the file from ${controller}, or resume there: ${finishCommand({ finish })}`, startOver('FILE')],
   })
 }
 
@@ -120,7 +121,7 @@ async function deliverOrWarn(session: Session, options: ChangeOptions): Promise<
     session.emit({
       type: 'warning',
       message: `client certificates are not delivered: ${error.message}`,
-      next: [`to deliver them: etcd-deploy up${namedInventory(options)}`],
+      next: [`to deliver them: ${suggest`up`}`],
     })
   }
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import type { Cluster } from '../../../inventory/model.ts'
@@ -59,7 +60,7 @@ export function keepingOldCluster(session: Session): Cancellation {
       const { gone, edit, onHost } = restorationOf(record)
       if (onHost !== undefined) await removeUploads(session)
       await returnToInventory(session, gone, edit)
-      session.emit({ type: 'note', message: 'to start stopped members with their old data: etcd-deploy up' })
+      session.emit({ type: 'note', message: `to start stopped members with their old data: ${suggest`up`}` })
     },
   }
 }

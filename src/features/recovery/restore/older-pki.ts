@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
@@ -22,7 +23,7 @@ export function checkSameCa(cluster: Cluster, observed: ObservedState, store: Pk
       return problems.map(({ error: { message } }) =>
         warningOn(host, {
           message: `${message}; the new cluster gets the certificates of this copy`,
-          next: 'use a newer copy if you have one; otherwise replace the certificates afterwards: etcd-deploy rotate-certs',
+          next: `use a newer copy if you have one; otherwise replace the certificates afterwards: ${suggest`rotate-certs`}`,
         }),
       )
     for (const { error } of problems) error.next.push('if no such copy is left, see "pki/ is lost" in docs/restore.md')

@@ -1,3 +1,4 @@
+import { suggest, words, type Suggestion } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { initialCluster } from '../../../etcd/urls.ts'
@@ -37,8 +38,8 @@ export async function recordOf(
 }
 
 /** The part of the command line that confirms the dead hosts. */
-export function goneOption({ gone }: Pick<Situation, 'gone'>): string {
-  return gone.length === 0 ? '' : ` --gone ${namesOf(gone).join(',')}`
+export function goneOption({ gone }: Pick<Situation, 'gone'>): Suggestion {
+  return gone.length === 0 ? [] : words`--gone ${namesOf(gone).join(',')}`
 }
 
 /** A restore may end the record of another operation, but not while that operation runs. */
@@ -82,13 +83,12 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
     emit({
       type: 'warning',
       message: `${cluster.pki.dir} did not exist, so the cluster has a new CA: all clients need it, and new certificates`,
-      next: ['for each client: etcd-deploy certs issue NAME'],
+      next: [`for each client: ${suggest`certs issue NAME`}`],
     })
   if (gone.length > 0 && cluster.nodes.length < 3)
     emit({
       type: 'note',
-      message:
-        'this cluster survives no failure: enter more hosts in the inventory, then run etcd-deploy member add NODES',
+      message: `this cluster survives no failure: enter more hosts in the inventory, then run ${suggest`member add NODES`}`,
     })
 }
 

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import { task } from '../../../engine/task.ts'
@@ -33,7 +34,7 @@ export async function proveWrites(
     emit({
       type: 'warning',
       message: 'the snapshot was saved during the alarm CORRUPT, so it may have the data of a damaged member',
-      next: ['if the data is wrong, use an older snapshot: etcd-deploy snapshot restore --replace FILE'],
+      next: [`if the data is wrong, use an older snapshot: ${suggest`snapshot restore --replace FILE`}`],
     })
   if (code === 0) return undefined
   return new DeployError({
@@ -42,7 +43,7 @@ export async function proveWrites(
     message: 'the data is restored, but the cluster rejects writes',
     tried: 'grant a lease',
     answered: stderr.trim(),
-    next: 'see the cause and its repair: etcd-deploy status',
+    next: `see the cause and its repair: ${suggest`status`}`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import type { ReplacedLines } from '../../../inventory/source/replaced-lines.ts'
@@ -54,7 +55,7 @@ export function restorationOf({ args }: OperationRecord): Restoration {
 }
 
 export function startOver(file: string): string {
-  return `or start over: etcd-deploy down, then etcd-deploy snapshot restore ${file}`
+  return `or start over: ${suggest`down`}, then ${suggest`snapshot restore ${file}`}`
 }
 
 /** Whether every survivor still has its old data in place, so that the old cluster could run again. */

@@ -1,4 +1,4 @@
-import { quoteFileName } from '../../../base/quote.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { refusalOn, type Problem } from '../../../engine/problem.ts'
 import { runScript } from '../../../engine/run-script.ts'
@@ -57,9 +57,7 @@ async function describe(
   const uploadedMiB = usage.find(({ name }) => name === uploadDirectory(cluster, host))?.mib ?? 0
   if (freeKiB + uploadedMiB * 1024 >= neededKiB) return []
   const entries = path === clusterOn(cluster, host).paths.data ? on.dataEntries : on.walEntries
-  const renamed = entries
-    .filter((entry) => entry.startsWith('member.'))
-    .map((entry) => quoteFileName(`${path}/${entry}`))
+  const renamed = entries.filter((entry) => entry.startsWith('member.')).map((entry) => `${path}/${entry}`)
   const hasBackups = usage.some(({ name }) => name === cluster.backup?.directory)
   return refusalOn(host, {
     code: 'disk-full',
@@ -73,9 +71,9 @@ async function describe(
       ...(renamed.length === 0
         ? []
         : [
-            `if the data that earlier commands have renamed is no longer needed: etcd-deploy exec --sudo --on ${host} -- rm -r ${renamed.join(' ')}`,
+            `if the data that earlier commands have renamed is no longer needed: ${suggest`exec --sudo --on ${host} -- rm -r ${renamed}`}`,
           ]),
-      ...(hasBackups ? [`move older backups out of ${cluster.backup?.directory}; see etcd-deploy backup list`] : []),
+      ...(hasBackups ? [`move older backups out of ${cluster.backup?.directory}; see ${suggest`backup list`}`] : []),
       'free space or make the disk larger, then run the same command again',
     ],
   })

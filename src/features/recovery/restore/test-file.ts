@@ -4,6 +4,7 @@ import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { DeployError, refusedError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { isHealthy, isLeader } from '../../../observe/members.ts'
@@ -57,7 +58,7 @@ export async function withUpload<T>(
 ): Promise<T> {
   const hosts = reachedHosts(await observeHosts(session))
   const [host] = hosts.find(([, on]) => isHealthy(on) && !isLeader(on)) ?? hosts[0] ?? []
-  if (host === undefined) throw refusedError({ message: 'no host can be reached', next: 'etcd-deploy status' })
+  if (host === undefined) throw refusedError({ message: 'no host can be reached', next: suggest`status` })
   const upload = ({ file, sizeBytes, sha256 }: SnapshotToRestore): Promise<T> =>
     test({ host, upload: { kind: 'file', path: file, size: sizeBytes, sha256 } })
   if (snapshot.isProven) return upload(snapshot)

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { quoteFileName } from '../../../base/quote.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { asWarnings } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError, specificCode } from '../../../base/errors.ts'
@@ -67,7 +67,7 @@ export async function confirmReplacing(
       now: new Date(),
       ...(saved !== undefined && (await compare(saved, source))),
     })
-    const compares = `to see which keys change: etcd-deploy backup fetch ${source.from}, then restore that file instead`
+    const compares = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
     emit({ type: 'warning', message: loss, ...(later && { next: [compares] }) })
     warnOfV2Keys(session, observed)
     const v2 = v2Sentence(v2KeysOf(observed))
@@ -85,14 +85,14 @@ export async function confirmReplacing(
   if (saved !== undefined) reportUndo(session, saved)
   const backup = backsUp ? await backUpOnHosts(before, observed) : undefined
   if (backup !== undefined)
-    emit({ type: 'note', message: `to undo the restore: etcd-deploy snapshot restore --replace ${backup}` })
+    emit({ type: 'note', message: `to undo the restore: ${suggest`snapshot restore --replace ${backup}`}` })
   return later
 }
 
 export function reportUndo({ emit }: Session, saved: string): void {
   emit({
     type: 'note',
-    message: `snapshot saved: ${saved}; to undo the restore: etcd-deploy snapshot restore --replace ${quoteFileName(saved)}`,
+    message: `snapshot saved: ${saved}; to undo the restore: ${suggest`snapshot restore --replace ${saved}`}`,
   })
 }
 

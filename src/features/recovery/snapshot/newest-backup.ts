@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { refusedError, usageError } from '../../../base/errors.ts'
 import { backupRemarks, newestGood, type BackupJson } from '../../backups/api.ts'
@@ -50,8 +51,8 @@ export function newestOf(
     throw refusedError({
       message: 'no host has a backup',
       next: [
-        'restore a file: etcd-deploy snapshot restore FILE',
-        'if the cluster runs, save one: etcd-deploy backup now',
+        `restore a file: ${suggest`snapshot restore FILE`}`,
+        `if the cluster runs, save one: ${suggest`backup now`}`,
       ],
     })
   const own = clusterId === undefined && clusters.size === 1 ? backups : clusters.get(clusterId?.toLowerCase() ?? '')
@@ -81,7 +82,7 @@ function named(backups: readonly BackupJson[], name: string): BackupJson {
   if (found !== undefined) return found
   throw usageError(
     `there is no file ${name}, and no host has a backup with this name`,
-    'to see all backups: etcd-deploy backup list',
+    `to see all backups: ${suggest`backup list`}`,
   )
 }
 

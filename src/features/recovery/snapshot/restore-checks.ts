@@ -1,5 +1,5 @@
-import { quoteFileName } from '../../../base/quote.ts'
-import type { OperationRecord } from '../../../engine/operation.ts'
+import { suggest } from '../../../base/suggest.ts'
+import { finishCommand, type OperationRecord } from '../../../engine/operation.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { checkHostIsFree } from '../../../preflight/foreign-host.ts'
@@ -34,7 +34,7 @@ export function checkNoCluster(
       ...(formed
         ? [`to replace it, after all checks and a question: ${replacing}`]
         : ['if you have a copy of pki/, also an old one, put it beside the inventory, and add --replace']),
-      'or remove it with etcd-deploy down (its data is renamed, not deleted), then run the same command again',
+      `or remove it with ${suggest`down`} (its data is renamed, not deleted), then run the same command again`,
     ],
   })
 }
@@ -49,7 +49,7 @@ export function checkIsLost(cluster: Cluster, observed: ObservedState, replacing
     tried: 'look for members and their data',
     answered: `found on ${held.join(', ')}`,
     next: [
-      'this directory is now a controller of it; to see what it needs: etcd-deploy status',
+      `this directory is now a controller of it; to see what it needs: ${suggest`status`}`,
       `to replace its data with the backup all the same: ${replacing}`,
     ],
   })
@@ -71,6 +71,6 @@ export function checkSameSnapshot(
   return refusal({
     message: `an unfinished restore uses another snapshot than ${file}, and members may already have its data`,
     tried: 'compare with the operation record',
-    next: [`resume it: ${finish}`, startOver(quoteFileName(file))],
+    next: [`resume it: ${finishCommand({ finish })}`, startOver(file)],
   })
 }

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 
 import { quoteFileName } from '../../../base/quote.ts'
+import { suggest, words, type Suggestion } from '../../../base/suggest.ts'
 import { asWarnings, type Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import type { ObservedState } from '../../../observe/state.ts'
@@ -9,7 +10,6 @@ import { firstProblems } from '../../../preflight/first-problems.ts'
 import { mayBeLost } from '../../../preflight/lost-host.ts'
 import { unreachableProblems } from '../../../preflight/unreachable.ts'
 import type { Plan } from '../../../session/operation/run.ts'
-import { namedInventory } from '../../../session/options.ts'
 import type { RestoredBy } from '../../backups/api.ts'
 import { checkNoneLost, lostMembers } from '../on-hosts/lost-members.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
@@ -59,14 +59,16 @@ export async function planRestore(
   const now = situationOf(whole, found, store, replaces ? present : undefined)
   const { session, settled, clusterId } = now
   const lost = settled === undefined ? [] : lostMembers(whole.cluster, settled, store, found.observed)
-  refuse(session, checkNoneLost(lost, found.observed, namedInventory(options)))
+  refuse(session, checkNoneLost(lost, found.observed))
   const local = await given.file?.(session)
   warnOfCount(session, now.gone)
-  const lineFor = (words: string, replacing = replaces): string =>
-    `etcd-deploy snapshot restore${replacing ? ' --replace' : ''} ${words}${local?.snapshot.isProven === false ? ' --skip-hash-check' : ''}${goneOption(now)}${namedInventory(options)}`
-  const asked = wordsFor(local?.from, given, options)
+  const unproven = local?.snapshot.isProven === false && '--skip-hash-check'
+  const lineFor = (source: Suggestion, replacing = replaces): string =>
+    suggest`snapshot restore ${replacing && '--replace'} ${source} ${unproven} ${goneOption(now)}`
+  const typed = wordsFor(local?.from, given, options)
+  const asked = typed.map(quoteFileName).join(' ')
   const named = namedGone(options)
-  const again = options.clusterId === undefined ? asked : `${asked} --cluster-id ${quoteFileName(options.clusterId)}`
+  const again = options.clusterId === undefined ? typed : words`${typed} --cluster-id ${options.clusterId}`
   const lines = { same: lineFor(again), replacing: lineFor(again, true) }
 
   // The hosts come first, because fetching and testing a backup takes long.
@@ -81,7 +83,7 @@ export async function planRestore(
   const { revision = 0 } = snapshot
   const here = 'onHost' in snapshot ? undefined : snapshot
   const about = source.kind === 'file' ? { ...snapshot, file: from } : snapshot
-  const finish = lineFor(quoteFileName(from))
+  const finish = lineFor([from])
   const name = replaces ? replaceName : restoreName
   const args = {
     from,
@@ -167,15 +169,15 @@ function checkReached(
 }
 
 /** The arguments that select the data. */
-function wordsFor(file: string | undefined, { name, copies, moment }: Given, options: RestoreOptions): string {
+function wordsFor(file: string | undefined, { name, copies, moment }: Given, options: RestoreOptions): Suggestion {
   const word = file ?? name ?? copies?.directory
   const { at, revision, journal } = options
   return [
-    ...(word === undefined ? (moment === undefined ? ['--latest'] : []) : [quoteFileName(word)]),
-    ...(at === undefined ? [] : ['--at', quoteFileName(at)]),
+    ...(word === undefined ? (moment === undefined ? ['--latest'] : []) : [word]),
+    ...(at === undefined ? [] : ['--at', at]),
     ...(revision === undefined ? [] : ['--revision', revision]),
     ...(journal === false ? ['--no-journal'] : []),
-  ].join(' ')
+  ]
 }
 
 /** A resumed restore keeps its backup: newer ones may exist meanwhile, and the host that had it may be gone. */

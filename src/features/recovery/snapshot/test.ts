@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
+import { suggest } from '../../../base/suggest.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
@@ -72,7 +73,7 @@ async function testBackup(
     throw new DeployError({
       host,
       message: `${name} can be restored, but may have damaged data: ${suspect}`,
-      next: 'use another backup: etcd-deploy backup list',
+      next: `use another backup: ${suggest`backup list`}`,
     })
 }
 

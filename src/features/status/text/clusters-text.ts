@@ -1,3 +1,4 @@
+import { suggestAsIs } from '../../../base/suggest.ts'
 import type { ClusterStatus } from '../model.ts'
 import type { ErrorJson } from '../../../base/errors.ts'
 import type { Colors } from '../../../ui/colors.ts'
@@ -76,7 +77,7 @@ function driftCell({ drift, members }: ClusterStatus, colors: Colors): Cell {
 
 function wrongLine(answer: ClusterAnswer, colors: Colors, sections: readonly StatusSection[]): string[] {
   const { inventory } = answer
-  const more = colors.dim(cleanLine(`(etcd-deploy status ${inventory})`))
+  const more = colors.dim(cleanLine(`(${suggestAsIs`status ${inventory}`})`))
   if ('error' in answer)
     return [`${colors.red('✖')} ${cleanLine(inventory)}: ${cleanLine(answer.error.message)} ${more}`]
   return answer.status.exitCode === 0 ? [] : [`${headline(answer.status, colors, sections)} ${more}`]

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import type { ClusterStatus } from '../model.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { cleanLine } from '../../../ui/text.ts'
@@ -28,7 +29,7 @@ export function headline(status: ClusterStatus, colors: Colors, sections: readon
 }
 
 function next(status: ClusterStatus, sections: readonly StatusSection[]): string {
-  const [advice = 'run etcd-deploy up'] = sections.flatMap((section) => section.insteadOfUp?.(status) ?? [])
+  const [advice = `run ${suggest`up`}`] = sections.flatMap((section) => section.insteadOfUp?.(status) ?? [])
   return `; ${advice}`
 }
 

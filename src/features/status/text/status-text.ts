@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import type { ClusterStatus, MemberStatus } from '../model.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { hashesText } from '../../../observe/integrity/hashes-text.ts'
@@ -137,7 +138,7 @@ function driftLines({ drift, deployed, operation }: ClusterStatus, colors: Color
   const changes = !deployed && operation !== null ? [] : drift.changes
   const hosts = countText(new Set(changes.map(({ host }) => host)).size, 'host')
   const more = deployed ? '' : ', because nothing is deployed yet'
-  const drifted = `drift: up would change ${hosts}${more} (etcd-deploy plan shows how)`
+  const drifted = `drift: up would change ${hosts}${more} (${suggest`plan`} shows how)`
   // Show the same change of several hosts only once.
   const alike = Map.groupBy(changes, ({ what, why, restarts }) => JSON.stringify([what, why, restarts]))
   return [

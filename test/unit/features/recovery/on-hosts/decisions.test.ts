@@ -51,9 +51,9 @@ test.each<[string, string | undefined, States, string[]]>([
 })
 
 test('the refusal names recover, with the hosts that do not answer', () => {
-  const [error] = errorsOf(checkNoneLost(['node1', 'node2'], observedOf(['empty', 'away', 'empty']), ' -i a.ts'))
+  const [error] = errorsOf(checkNoneLost(['node1', 'node2'], observedOf(['empty', 'away', 'empty'])))
   expect(error).toMatchObject({ code: 'restored-member-lost', exitCode: 3 })
-  expect(error?.next.at(-1)).toMatch(/etcd-deploy recover --gone node2 -i a.ts$/)
+  expect(error?.next.at(-1)).toMatch(/etcd-deploy recover --gone node2$/)
 })
 
 function withLearner(name: string, state: keyof typeof hosts): ObservedState {

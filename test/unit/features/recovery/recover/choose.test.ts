@@ -17,7 +17,7 @@ test.each<[string, Source[], string | undefined, string]>([
   ['--from selects older data', [source('node1', 9), source('node2', 10)], 'node1', 'node1'],
   ['--from ignores a damaged survivor', [damaged, source('backup', 3)], 'backup', 'backup'],
 ])('%s', (_, sources, from, name) => {
-  expect(chooseSource(sources, from, 'recover').name).toBe(name)
+  expect(chooseSource(sources, from, ['recover']).name).toBe(name)
 })
 
 test.each<[string, Source[], string | undefined, RegExp]>([
@@ -27,10 +27,10 @@ test.each<[string, Source[], string | undefined, RegExp]>([
   ['nothing is readable', [damaged], undefined, /survivors cannot be read/],
   ['the named source is unreadable', [damaged, source('backup', 3)], 'node1', /node1 cannot be read/],
 ])('no source is chosen if %s', (_, sources, from, message) => {
-  expect(() => chooseSource(sources, from, 'recover')).toThrow(message)
+  expect(() => chooseSource(sources, from, ['recover'])).toThrow(message)
 })
 
 test('the refusal has a command for each readable source, the newest first', () => {
-  const { next } = noChoice('', [damaged, source('backup', 3), source('node2', 8)], 'recover')
+  const { next } = noChoice('', [damaged, source('backup', 3), source('node2', 8)], ['recover'])
   expect(next.map((line) => line.split('recover --from ')[1])).toEqual(['node2', 'backup', 'FILE'])
 })

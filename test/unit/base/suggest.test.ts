@@ -1,0 +1,55 @@
+import { execFileSync } from 'node:child_process'
+import { setImmediate } from 'node:timers/promises'
+import fc from 'fast-check'
+import { afterEach, expect, test } from 'vitest'
+import { storedSuggestion, suggest, suggestAsIs, suggestFor, suggestingFor, words } from '../../../src/base/suggest.ts'
+import { finishCommand } from '../../../src/engine/operation.ts'
+import { abortLine } from '../../../src/preflight/unfinished.ts'
+import { jsonText } from '../../../src/ui/json.ts'
+
+afterEach(() => suggestFor(undefined))
+
+test('a value is one argument, a list is several, and false is none', () => {
+  expect(words`a ${'b c'} ${['d', 'e f']} ${false} ${30}d ${''}`).toEqual(['a', 'b c', 'd', 'e f', '30d', ''])
+})
+
+test('names the inventory of the run, before the command of exec', () => {
+  suggestFor('my staging.ts')
+  expect(suggest`status`).toBe("etcd-deploy status -i 'my staging.ts'")
+  expect(suggest`exec --sudo -- date -u`).toBe("etcd-deploy exec --sudo -i 'my staging.ts' -- date -u")
+  expect(suggestAsIs`init`).toBe('etcd-deploy init')
+})
+
+test('each of several clusters gets its own inventory', async () => {
+  const later = (): Promise<string> => setImmediate().then(() => suggest`up`)
+  expect(await Promise.all(['a.ts', 'b.ts'].map((file) => suggestingFor(file, later)))).toEqual([
+    'etcd-deploy up -i a.ts',
+    'etcd-deploy up -i b.ts',
+  ])
+})
+
+test('a shell and the reader of records both get the arguments back', () => {
+  const word = fc.string({ unit: fc.constantFrom(...' \'"\\$`;*~#\naä'.split('')) })
+  const property = fc.property(fc.array(word), (args) => {
+    const line = suggest`exec -- ${args}`
+    const read = execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' })
+    expect(read.split('\0').slice(3, -1)).toEqual(args)
+    expect(storedSuggestion(line)).toEqual(['exec', '--', ...args])
+  })
+  fc.assert(property, { numRuns: 40 })
+})
+
+test('the command of a record gets the inventory of this run, not that of its writer', () => {
+  const record = { name: 'tls enable', finish: "etcd-deploy tls enable --continue -i '/home/ana/my prod.ts'" }
+  expect(finishCommand(record)).toBe('etcd-deploy tls enable --continue')
+  suggestFor('prod.ts')
+  expect(finishCommand(record)).toBe('etcd-deploy tls enable --continue -i prod.ts')
+  expect(abortLine(record)).toBe('etcd-deploy tls enable --abort -i prod.ts')
+})
+
+test('JSON keeps the advice as text, and lists only the commands that the program has built', () => {
+  const next = [`${suggest`up`}, then ${suggest`up --on ${'a b'}`}`, 'a host says: etcd-deploy up --yes']
+  expect(JSON.parse(jsonText({ problems: [{ next }, { message: suggest`up` }] }))).toEqual({
+    problems: [{ next, suggestions: [['up'], ['up', '--on', 'a b']] }, { message: 'etcd-deploy up' }],
+  })
+})

@@ -1,0 +1,69 @@
+import { globSync, readFileSync } from 'node:fs'
+import { parse } from '@babel/parser'
+import { isFunction, traverse, type Node } from '@babel/types'
+import { expect, test } from 'vitest'
+import { commandNames, misuse } from '../../docs/parse-call.ts'
+
+// The tests on the lab also parse each suggestion that a run prints, with its real values: see run-cli.ts.
+
+interface Found {
+  place: string
+  /** The text, with a `1` for each value. */
+  text: string
+  tag?: string | undefined
+  isInFunction: boolean
+}
+
+const undoFormat = 'etcd-deploy keys restore 1'
+const all = globSync(['src/**/*.ts', 'playbooks/*.ts']).flatMap(textsOf)
+const suggestions = all.filter(({ tag }) => tag === 'suggest' || tag === 'suggestAsIs')
+
+test('each suggestion parses with the real command line', async () => {
+  const lines = new Map(
+    suggestions
+      .filter(({ text }) => !text.startsWith('1'))
+      .map(({ place, tag, text }) => [tag === 'suggest' ? text.replace(/ -- |$/, ' -i staging.ts$&') : text, place]),
+  )
+  const wrong: string[] = []
+  for (const [line, place] of lines) {
+    const problem = await misuse(line.split(' '))
+    // A value may be a list of options, or nothing.
+    const isOfValue = / 1\b/.test(line) && /excessArguments|invalidArgument/.test(String(Object(problem).code))
+    if (problem !== undefined && !isOfValue) wrong.push(`${place}: ${line}: ${problem.message}`)
+  }
+  expect(lines.size).toBeGreaterThan(100)
+  expect(wrong).toEqual([])
+})
+
+test('no suggestion is built before the inventory is known', () => {
+  expect(suggestions.filter(({ tag, isInFunction }) => tag === 'suggest' && !isInFunction)).toEqual([])
+})
+
+test('no text has a command that suggest has not built', () => {
+  // The exceptions name a command without advising it, as in "written by etcd-deploy adopt".
+  const command = new RegExp(`(?<!\\b(by|of|last run) |\`)etcd-deploy (${commandNames().join('|')})\\b(?! runs)`)
+  const typed = all.filter(
+    ({ place, text }) => command.test(text) && !place.startsWith('src/cli/') && text !== undoFormat,
+  )
+  expect(typed.map(({ place, text }) => `${place}: ${text}`)).toEqual([])
+})
+
+function textsOf(file: string): Found[] {
+  const source = readFileSync(file, 'utf8')
+  if (!/etcd-deploy |suggest/.test(source)) return []
+  const found: Found[] = []
+  traverse(parse(source, { sourceType: 'module', plugins: ['typescript'] }), (node, ancestors) => {
+    const text = textOf(node)
+    if (text === undefined) return
+    const parent = ancestors.at(-1)?.node
+    const tag = parent?.type === 'TaggedTemplateExpression' && 'name' in parent.tag ? parent.tag.name : undefined
+    const isInFunction = ancestors.some((each) => isFunction(each.node))
+    found.push({ place: `${file}:${node.loc?.start.line}`, text, tag, isInFunction })
+  })
+  return found
+}
+
+function textOf(node: Node): string | undefined {
+  if (node.type === 'StringLiteral') return node.value
+  return node.type === 'TemplateLiteral' ? node.quasis.map(({ value }) => value.cooked).join('1') : undefined
+}
