@@ -4,6 +4,7 @@ import { pipeline } from 'node:stream/promises'
 
 import { renamePath } from '../../base/durable-files.ts'
 import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import { changeRecords } from '../../etcd/snapshot/changes.ts'
 import { writeContinued } from '../../etcd/snapshot/continued-file.ts'
 import { claimPart } from '../../session/transfer/part-files.ts'
@@ -64,7 +65,7 @@ function misfit(base: string, revision: number): DeployError {
     tried: 'compare the version of each changed key with the one that it had before',
     next: [
       'a member had damaged data, or its watch has lost an event: use an earlier --revision or another backup',
-      'to see what can be restored: etcd-deploy backup list',
+      `to see what can be restored: ${suggest`backup list`}`,
     ],
   })
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { reached, reachedHosts } from '../../observe/state.ts'
 import { unixSeconds, type StatusFacts, type StatusSection, type StatusWarning } from '../../session/status-section.ts'
 import { markedLine } from '../../ui/marked-line.ts'
@@ -46,7 +47,7 @@ export const journalSection: StatusSection<Json, HostJournal[]> = {
       copyLags && !lags && 'the copies of the journal lag',
       gap !== null && `the journal lacks revisions ${gap.from} to ${gap.to}, so later writes cannot be restored`,
     ].flatMap((text) => (text === false ? [] : [markedLine('!', null, `${text}${notAskedText(notAsked)}`, colors)]))
-    const next = '    to save a backup and the journal, and see why that fails: etcd-deploy backup now'
+    const next = `    to save a backup and the journal, and see why that fails: ${suggest`backup now`}`
     return problems.length === 0 ? [] : [...problems, next]
   },
   summary({ journal }) {
@@ -116,7 +117,7 @@ function highest(numbers: readonly number[]): number {
 
 /** One failed run is no emergency: the next one catches up, and so do the other hosts. */
 function warningsOf({ host, failed, notListed }: HostJournal): StatusWarning[] {
-  const next = [`to try again: etcd-deploy backup now --on ${host}`]
+  const next = [`to try again: ${suggest`backup now --on ${host}`}`]
   if (notListed !== undefined) return [{ host, message: notListedText(notListed), next: [], needsAttention: true }]
   return failed === undefined ? [] : [{ host, ...journalFailed(failed), next }]
 }

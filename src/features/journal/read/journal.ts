@@ -1,4 +1,5 @@
 import { DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { KeyEvent } from '../../../etcd/kv/model.ts'
 import type { TimeMark } from '../../../etcd/moment.ts'
 import { cleanLine } from '../../../ui/text.ts'
@@ -105,6 +106,6 @@ function gapAfter(reached: number, broken: ReadonlyMap<Segment, string>, notAske
     code: 'journal-gap',
     message: `the journal has no intact segment with revision ${reached + 1}${notAskedText(notAsked)}`,
     answered: causes.join('\n') || undefined,
-    next: [`it is complete up to --revision ${reached}`, 'to see what can be restored: etcd-deploy backup list'],
+    next: [`it is complete up to --revision ${reached}`, `to see what can be restored: ${suggest`backup list`}`],
   })
 }

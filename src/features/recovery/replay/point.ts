@@ -1,4 +1,5 @@
 import { refusedError, type DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { markBefore, markText, timeText, type Moment, type TimeMark } from '../../../etcd/moment.ts'
 import type { Session } from '../../../session/session.ts'
 import { bytesText, countText, secondsText } from '../../../ui/units.ts'
@@ -156,7 +157,7 @@ function warnOfClocks({ emit }: Session, marks: readonly TimeMark[], chosen: Tim
     type: 'warning',
     code: 'clocks-differ',
     message: `revision ${chosen.revision} may be too late: by the clock of another host, the cluster had only revision ${lowest.revision} at ${timeText(lowest.timeMs)}`,
-    next: ['give an earlier time, or an exact --revision, which etcd-deploy keys log shows'],
+    next: [`give an earlier time, or an exact --revision, which ${suggest`keys log`} shows`],
   })
 }
 

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { task } from '../../../engine/task.ts'
 import { presentKeysHashOf } from '../../../etcd/snapshot/continued-file.ts'
 import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
@@ -43,7 +44,7 @@ async function replayed(
     emit({
       type: 'warning',
       message: `the journal has no users, roles and passwords, so they are those of ${backup.name} (${backup.time})`,
-      next: ['after a restore, repeat later changes; etcd-deploy up applies those of the inventory'],
+      next: [`after a restore, repeat later changes; ${suggest`up`} applies those of the inventory`],
     })
   return snapshot
 }
@@ -95,8 +96,8 @@ export async function proveJournal(session: Session, { archive, backup, replay }
         code: 'journal-differs',
         message: `${both} has other keys, values or revisions than ${later.name}`,
         next: [
-          'compare the data of all members: etcd-deploy status --deep',
-          'then save new backups: etcd-deploy backup now',
+          `compare the data of all members: ${suggest`status --deep`}`,
+          `then save new backups: ${suggest`backup now`}`,
         ],
       })
     emit({ type: 'note', message: `${both} has the same keys, values and revisions as ${later.name}` })
