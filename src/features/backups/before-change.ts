@@ -5,7 +5,7 @@ import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { Session } from '../../session/session.ts'
 import type { BeforeChange } from '../../session/snapshot/before-change.ts'
 import { saveOn } from './now.ts'
-import { readBackups, type BackupJson } from './stored/read-backups.ts'
+import { readBackups, type BackupJson } from '../past/api.ts'
 
 /** Makes sure that a host which stays in the cluster has a good backup of the present data. Saves one if there were writes since the last. */
 export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<string> {

@@ -3,9 +3,7 @@ import { exitCode, type ExitCode } from '../../base/errors.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession } from '../../session/session.ts'
 import { refuseExisting } from '../../session/transfer/part-files.ts'
-import { doubtsAbout } from './stored/choose-backup.ts'
-import { fetchBackup } from './stored/fetch-backup.ts'
-import { findBackup } from './stored/read-backups.ts'
+import { doubtsAbout, fetchBackup, findBackup } from '../past/api.ts'
 
 /** Copies a backup from its host into a new local file, and verifies it on the way. */
 export function backupFetch(name: string, file: string | undefined, options: CommonOptions): Promise<ExitCode> {

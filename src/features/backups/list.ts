@@ -6,13 +6,11 @@ import { colorsOf } from '../../ui/colors.ts'
 import { jsonText } from '../../ui/json.ts'
 import { table } from '../../ui/table.ts'
 import { bytesText } from '../../ui/units.ts'
-import { doubtsAbout } from './stored/choose-backup.ts'
-import { listingOf, listingWarnings, readBackupHosts, type BackupJson } from './stored/read-backups.ts'
+import { doubtsAbout, listingOf, listingWarnings, readBackupHosts, spansText, type BackupJson } from '../past/api.ts'
 import { unreachable } from '../../session/connect.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { cleanLine } from '../../ui/text.ts'
 import { readSegments, restorableSpans, type RestorableSpan } from '../journal/api.ts'
-import { spansText } from './spans-text.ts'
 
 /** The output of `backup list --json`. */
 export interface BackupsJson {

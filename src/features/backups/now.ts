@@ -10,7 +10,7 @@ import { withSession, type Session } from '../../session/session.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { connectedHosts, saveJournal } from '../journal/api.ts'
 import { jobLayoutOf } from './job/layout.ts'
-import { neededBackup } from './stored/read-backups.ts'
+import { neededBackup } from '../past/api.ts'
 
 /** Runs the job of the timer now: on one host after the other, because each reads the whole database of a member. */
 export function backupNow(options: ChangeOptions): Promise<ExitCode> {

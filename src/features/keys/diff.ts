@@ -8,9 +8,17 @@ import { keyText, valueText } from './key-text.ts'
 import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes.ts'
 import { withMember } from './member.ts'
 import { findPast } from './past/find.ts'
-import { neededMoment, sourceText, type MomentOptions, type Past, type SourceJson } from './past/model.ts'
+import {
+  neededMoment,
+  readPresent,
+  sourceText,
+  withSpools,
+  type MomentOptions,
+  type Past,
+  type Present,
+  type SourceJson,
+} from '../past/api.ts'
 import { keysText, limitOf, selectionOf } from './selection.ts'
-import { readPresent, withSpools, type Present } from './spools.ts'
 
 export interface DiffOptions extends CommonOptions, MomentOptions {
   exact?: true

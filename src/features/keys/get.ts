@@ -9,10 +9,19 @@ import { keyText, valueText } from './key-text.ts'
 import { kubernetesObject, type KubernetesObject } from './kubernetes.ts'
 import { withMember } from './member.ts'
 import { findPast } from './past/find.ts'
-import { sourceText, wantedOf, type MomentOptions, type Past, type SourceJson, type Wanted } from './past/model.ts'
-import { isFile, readFile, readFrom } from './past/snapshot.ts'
+import {
+  isFile,
+  readFile,
+  readFrom,
+  sourceText,
+  wantedOf,
+  withSpools,
+  type MomentOptions,
+  type Past,
+  type SourceJson,
+  type Wanted,
+} from '../past/api.ts'
 import { selectionArguments, selectionOf, type Selection } from './selection.ts'
-import { withSpools } from './spools.ts'
 
 /** The output of `keys get --json`. */
 export interface KeyJson {

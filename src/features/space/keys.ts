@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import { task } from '../../engine/task.ts'
 import { snapshotStatus } from '../../etcd/snapshot/snapshot-status.ts'
-import { fetchBackup, type BackupJson } from '../backups/api.ts'
+import { fetchBackup, type BackupJson } from '../past/api.ts'
 import type { Session } from '../../session/session.ts'
 import { takeSnapshot } from '../../session/snapshot/take.ts'
 import type { Database } from './databases.ts'

@@ -26,7 +26,7 @@ export function restoreTest(cluster: Cluster): string {
 const test = shellFile(import.meta.url, './test.sh')
 
 /** The last backup before a large drop of keys stays for so many days. */
-export const holdDays = 14
+const holdDays = 14
 
 /** What the script needs to know about this host and the inventory. It is a shell file, in which every text is quoted. */
 export function backupSettings(cluster: HostCluster, node: Node): string {

@@ -1,5 +1,5 @@
 import { reachedHosts } from '../../../observe/state.ts'
-import type { BackupJson } from '../stored/read-backups.ts'
+import type { BackupJson } from '../../past/api.ts'
 import { jobLayoutOf } from '../job/layout.ts'
 import type { StatusFacts } from '../../../session/status-section.ts'
 

@@ -3,8 +3,7 @@ import { unixSeconds, type Sample, type StatusSection } from '../../../session/s
 import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
 import { ageText } from '../../../ui/units.ts'
-import type { BackupHost } from '../info/backup-model.ts'
-import { listingOf, readBackupHosts } from '../stored/read-backups.ts'
+import { listingOf, readBackupHosts, type BackupHost } from '../../past/api.ts'
 import { backupsStatus, type BackupsStatus } from './ages.ts'
 import { backupWarnings } from './warnings.ts'
 

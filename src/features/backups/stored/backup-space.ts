@@ -3,8 +3,7 @@ import { warningOn, type Problem } from '../../../engine/problem.ts'
 import type { Backup } from '../../../inventory/model.ts'
 import { bytesText } from '../../../ui/units.ts'
 import type { Session } from '../../../session/session.ts'
-import type { ListedHost } from '../info/backup-model.ts'
-import { listingWarnings, readBackupHosts } from './read-backups.ts'
+import { listingWarnings, readBackupHosts, type ListedHost } from '../../past/api.ts'
 
 /** For `plan` and `check`: compares the backups that `keep` asks for with the disk of each host. */
 export async function checkBackupSpace(

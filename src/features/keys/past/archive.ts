@@ -1,6 +1,6 @@
 import type { TimeMark } from '../../../etcd/moment.ts'
 import type { Session } from '../../../session/session.ts'
-import { markOfBackup, readListing, type BackupJson } from '../../backups/api.ts'
+import { markOfBackup, readListing, type BackupJson } from '../../past/api.ts'
 import { notAskedText, openJournal, reachFrom, type Journal } from '../../journal/api.ts'
 
 /** What the hosts keep besides etcd's history. */

@@ -7,11 +7,17 @@ import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 import type { Member } from '../member.ts'
 import { selectionArguments, type Selection } from '../selection.ts'
-import { readRevision, type NewSpool } from '../spools.ts'
+import {
+  NotInSnapshot,
+  readBackup,
+  readFrom,
+  readRevision,
+  shareNoMember,
+  type NewSpool,
+  type Past,
+  type Wanted,
+} from '../../past/api.ts'
 import { baseFor, marksOf, readArchive, type Archive } from './archive.ts'
-import type { Past, Wanted } from './model.ts'
-import { shareNoMember } from './origin.ts'
-import { NotInSnapshot, readBackup, readFrom } from './snapshot.ts'
 
 export interface Search extends Selection {
   session: Session

@@ -1,5 +1,6 @@
 import { minorSeries } from '../../../etcd/releases/versions.ts'
 import type { Cluster } from '../../../inventory/model.ts'
+import { isLarge } from '../../past/api.ts'
 import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
 
 type Sizes = Pick<SnapshotFacts, 'sizeBytes' | 'totalSizeBytes'>
@@ -10,9 +11,4 @@ type Sizes = Pick<SnapshotFacts, 'sizeBytes' | 'totalSizeBytes'>
  */
 export function staysOnHosts({ version, tls }: Pick<Cluster, 'version' | 'tls'>, data: Sizes): boolean {
   return isLarge(data) && minorSeries(version) !== '3.3' && tls.mode !== 'off'
-}
-
-/** Each learner costs some seconds, in which the controller can send a smaller database to all members. */
-export function isLarge({ sizeBytes, totalSizeBytes = sizeBytes }: Sizes): boolean {
-  return totalSizeBytes >= 32 * 2 ** 20
 }

@@ -11,21 +11,24 @@ import { archivedDataOf } from '../../../observe/archived-data.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
 import {
+  allAfter,
+  archiveOnHosts,
   backupRemarks,
   copiesIn,
   newestGood,
   readListing,
+  readSnapshot,
   refuseUnknown,
+  reportReplay,
   unpackedSnapshot,
   type BackupJson,
-} from '../../backups/api.ts'
+  type Point,
+} from '../../past/api.ts'
 import { examineDatabases } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
-import { archiveOnHosts } from '../replay/archive.ts'
-import { allAfter, reportReplay, type Point } from '../replay/point.ts'
 import { localData } from '../replay/replayed.ts'
 import { copyPath } from '../restore/copy-database.ts'
-import { backupData, readSnapshot, revisionOf, type Data } from '../restore/data.ts'
+import { backupData, revisionOf, type Data } from '../restore/data.ts'
 import { largestDatabase } from '../restore/database-sizes.ts'
 import { survivorsOf } from '../restore/members.ts'
 import type { Restoration } from '../restore/recorded.ts'

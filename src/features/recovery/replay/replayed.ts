@@ -10,11 +10,9 @@ import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.t
 import type { Session } from '../../../session/session.ts'
 import { cleanLine } from '../../../ui/text.ts'
 import { countText } from '../../../ui/units.ts'
-import type { BackupJson } from '../../backups/api.ts'
+import { readSnapshot, type Archive, type BackupJson, type Point, type Replayed } from '../../past/api.ts'
 import { reachFrom, replayJournal, type Guess, type Journal, type TtlSources } from '../../journal/api.ts'
-import { readSnapshot, revisionOf } from '../restore/data.ts'
-import type { Archive } from './archive.ts'
-import type { Point, Replayed } from './point.ts'
+import { revisionOf } from '../restore/data.ts'
 import { ttlSources } from './ttl-sources.ts'
 
 /** Makes a snapshot of a backup and its journal. It stays in the directory for snapshots, as a resumed restore needs it. */

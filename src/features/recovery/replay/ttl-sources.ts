@@ -12,9 +12,8 @@ import type { Session } from '../../../session/session.ts'
 import { takeSnapshot } from '../../../session/snapshot/take.ts'
 import type { TtlSource, TtlSources, Ttls } from '../../journal/api.ts'
 import { copyDatabase } from '../restore/copy-database.ts'
-import { isLargeFile } from '../restore/data.ts'
+import { isLargeFile, type Point } from '../../past/api.ts'
 import { survivorsOf } from '../restore/members.ts'
-import type { Point } from './point.ts'
 
 /** The places besides the journal that may know a lease which is newer than the backup. `scratch` is a path for a temporary file. */
 export function ttlSources(

@@ -1,14 +1,16 @@
-import { statSync } from 'node:fs'
-import { basename } from 'node:path'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 
-import { task } from '../../../engine/task.ts'
-import { servedRevision, snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
+import { servedRevision, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { Session } from '../../../session/session.ts'
-import { fetchTested, type BackupJson } from '../../backups/api.ts'
+import { testBeforeRestore } from '../../backups/api.ts'
+import { fetchBackup, pathOf, readSnapshot, type BackupJson } from '../../past/api.ts'
 import type { HostFile } from '../on-hosts/host-file.ts'
 import { judgeBackup } from '../on-hosts/judge-backup.ts'
-import { isLarge, staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
+import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import type { SnapshotFacts } from './snapshot-fits.ts'
+
+export { readSnapshot }
 
 /** The data for a new cluster: a file on the controller, or one that stays on its host. */
 export type Data = SnapshotToRestore | HostData
@@ -22,26 +24,15 @@ export async function backupData(session: Session, backup: BackupJson): Promise<
   return readSnapshot(session, await fetchTested(session, backup))
 }
 
-/** Verifies and reads a file on the controller, and shows the progress if that takes long. */
-export function readSnapshot(
-  { emit, signal }: Pick<Session, 'emit' | 'signal'>,
-  file: string,
-  options: { skipHashCheck?: boolean } = {},
-): Promise<SnapshotToRestore> {
-  const { skipHashCheck = false } = options
-  if (!isLargeFile(file)) return snapshotToRestore(file, { skipHashCheck, signal })
-  return task(emit, { id: 'read-snapshot', what: `verify ${basename(file)}` }, (onProgress) =>
-    snapshotToRestore(file, { skipHashCheck, signal, onProgress }),
-  )
-}
-
-/** False also if the file cannot be read: its reader explains why. */
-export function isLargeFile(file: string): boolean {
-  try {
-    return isLarge({ sizeBytes: statSync(file).size })
-  } catch {
-    return false
-  }
+/** Fetches a backup for a restore, and tests it if no test has restored it yet. Returns the path of the file. */
+async function fetchTested(session: Session, backup: BackupJson): Promise<string> {
+  const { cluster } = session
+  const { name, host, tested } = backup
+  const file = join(session.state.snapshotFolder(), `${name}.db`)
+  // An earlier run has fetched it, and was interrupted later.
+  const local = existsSync(file) ? file : await fetchBackup(session, backup, file)
+  if (tested === null) await testBeforeRestore(session, { host, path: pathOf(cluster, backup), local })
+  return local
 }
 
 /** The revision that a member with this data reports. Returns 0 for a file that only etcd's own tools can read. */

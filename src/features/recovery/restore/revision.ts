@@ -1,7 +1,7 @@
 import { leastRaise } from './amounts.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { readBackups } from '../../backups/api.ts'
+import { readBackups } from '../../past/api.ts'
 import type { Situation } from './situation.ts'
 import { highestRevision } from '../../../observe/highest-revision.ts'
 

@@ -2,20 +2,24 @@ import { basename } from 'node:path'
 
 import { timeText } from '../../../etcd/moment.ts'
 import type { Session } from '../../../session/session.ts'
+import { type RestoredBy } from '../../backups/api.ts'
 import {
+  archiveIn,
+  archiveOnHosts,
+  choosePoint,
   markOfBackup,
   newestGood,
+  newestOf,
   readListing,
   refuseUnknown,
   timeOf,
+  type Archive,
   type BackupJson,
   type Copies,
-  type RestoredBy,
-} from '../../backups/api.ts'
+  type Point,
+  type PointChoice,
+} from '../../past/api.ts'
 import { reachFrom, readSegments, timeOfEnd } from '../../journal/api.ts'
-import { archiveIn, archiveOnHosts, type Archive } from '../replay/archive.ts'
-import { choosePoint, type Point, type PointChoice } from '../replay/point.ts'
-import { newestOf } from './newest-backup.ts'
 
 export interface DataChoice extends PointChoice {
   copies?: Copies | undefined

@@ -5,8 +5,8 @@ import { usageError } from '../../../base/errors.ts'
 import { momentOf, type Moment } from '../../../etcd/moment.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { Session } from '../../../session/session.ts'
-import { copiesIn, unpackedSnapshot, type Copies } from '../../backups/api.ts'
-import { isLargeFile, readSnapshot, type Data } from '../restore/data.ts'
+import { copiesIn, isLargeFile, readSnapshot, unpackedSnapshot, type Copies } from '../../past/api.ts'
+import { type Data } from '../restore/data.ts'
 
 export interface Source<Snapshot extends Data = Data> {
   /** The argument that selects it: the name of a backup, or the path of a file, which may be packed. */

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
 import type { AuthStatus } from '../../../../src/features/auth/status/section.ts'
-import type { BackupJson } from '../../../../src/features/backups/info/backup-model.ts'
+import type { BackupJson } from '../../../../src/features/past/backups/backup-model.ts'
 import { jobLayoutOf } from '../../../../src/features/backups/job/layout.ts'
 import { backupsSection } from '../../../../src/features/backups/status/section.ts'
 import type { Due } from '../../../../src/features/maintain/due.ts'

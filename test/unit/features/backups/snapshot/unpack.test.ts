@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { unpackedSnapshot } from '../../../../../src/features/backups/snapshot/unpack.ts'
+import { unpackedSnapshot } from '../../../../../src/features/past/backups/unpack.ts'
 
 let folder: string
 beforeEach(() => {

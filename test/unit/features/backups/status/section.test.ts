@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { BackupJson, ListedHost } from '../../../../../src/features/backups/info/backup-model.ts'
+import type { BackupJson, ListedHost } from '../../../../../src/features/past/backups/backup-model.ts'
 import { noColors } from '../../../../../src/ui/colors.ts'
 import { cluster, host, reading } from '../../../observe/samples.ts'
 import { backupAt, diskWith } from '../samples.ts'

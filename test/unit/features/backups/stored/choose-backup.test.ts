@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { clientUrls } from '../../../../../src/etcd/urls.ts'
-import type { BackupJson } from '../../../../../src/features/backups/info/backup-model.ts'
+import type { BackupJson } from '../../../../../src/features/past/backups/backup-model.ts'
 import { keepProblems } from '../../../../../src/features/backups/stored/backup-space.ts'
-import { backupRemarks, newestFirst, newestGood } from '../../../../../src/features/backups/stored/choose-backup.ts'
-import { parseBackups } from '../../../../../src/features/backups/info/parse-backups.ts'
+import { backupRemarks, newestFirst, newestGood } from '../../../../../src/features/past/backups/choose-backup.ts'
+import { parseBackups } from '../../../../../src/features/past/backups/parse-backups.ts'
 import { cluster } from '../../../observe/samples.ts'
 import { backupAt, diskWith } from '../samples.ts'
 

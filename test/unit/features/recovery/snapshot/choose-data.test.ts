@@ -2,14 +2,17 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { RunEvent } from '../../../../../src/engine/events.ts'
-import { copiesIn } from '../../../../../src/features/backups/api.ts'
+import { copiesIn } from '../../../../../src/features/past/backups/copies.ts'
 import { chooseData, type DataChoice } from '../../../../../src/features/recovery/snapshot/choose-data.ts'
 import type { Session } from '../../../../../src/session/session.ts'
 import { cluster } from '../../../observe/samples.ts'
 import { temporaryFolder } from '../../../steps/local-script.ts'
 
 // The copies are empty files.
-vi.mock('../../../../../src/features/recovery/restore/data.ts', () => ({ readSnapshot: () => Promise.resolve() }))
+vi.mock('../../../../../src/features/past/read-snapshot.ts', () => ({
+  isLarge: () => false,
+  readSnapshot: () => Promise.resolve(),
+}))
 
 const of = cluster({ backup: { every: '6h', journal: '1m' } })
 const timeOf = (hour: number): string => `2026-01-01T0${hour}-00-00Z`

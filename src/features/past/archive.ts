@@ -1,12 +1,14 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { DeployError } from '../../../base/errors.ts'
-import type { SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
-import type { Session } from '../../../session/session.ts'
-import { copiedBackups, fetchBackup, type BackupJson, type Copies } from '../../backups/api.ts'
-import { journalInFiles, openJournal, type Journal } from '../../journal/api.ts'
-import { readSnapshot } from '../restore/data.ts'
+import { DeployError } from '../../base/errors.ts'
+import type { SnapshotToRestore } from '../../etcd/snapshot/snapshot-status.ts'
+import type { Session } from '../../session/session.ts'
+import type { BackupJson } from './backups/backup-model.ts'
+import { copiedBackups, type Copies } from './backups/copies.ts'
+import { fetchBackup } from './backups/fetch-backup.ts'
+import { readSnapshot } from './read-snapshot.ts'
+import { journalInFiles, openJournal, type Journal } from '../journal/api.ts'
 
 /** Backups and their journal: on the hosts, or in a directory of copies. */
 export interface Archive {

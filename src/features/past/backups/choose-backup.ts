@@ -1,10 +1,9 @@
 import { suggest } from '../../../base/suggest.ts'
-import { holdDays } from '../job/texts.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
 import type { TimeMark } from '../../../etcd/moment.ts'
-import type { BackupJson } from '../info/backup-model.ts'
+import type { BackupJson } from './backup-model.ts'
 import { withDrops } from './key-drop.ts'
-import { clockToleranceMs } from '../info/parse-backups.ts'
+import { clockToleranceMs } from './parse-backups.ts'
 
 /** Sorts backups: the cluster with the latest one first. Within a cluster the revision decides, because a clock may have been wrong. */
 export function newestFirst(backups: readonly BackupJson[]): BackupJson[] {
@@ -77,8 +76,11 @@ function misdated(chosen: BackupJson, own: readonly BackupJson[]): Problem[] {
   })
 }
 
+/** For so long, a host keeps the last backup before a drop. */
+const dropDays = 14
+
 function recentDrop(chosen: BackupJson, older: readonly BackupJson[]): Problem[] {
-  const since = Math.min(Date.now(), Date.parse(chosen.time)) - holdDays * 86_400_000
+  const since = Math.min(Date.now(), Date.parse(chosen.time)) - dropDays * 86_400_000
   // A host may have marked a backup that is older than the last one of another host with the same drop.
   const before = older.find(
     ({ drop, suspect, revision }) =>

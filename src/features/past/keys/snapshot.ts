@@ -12,10 +12,13 @@ import { withSnapshotFile } from '../../../etcd/snapshot/snapshot-file.ts'
 import { snapshotStatus, type ReadOptions } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { Session } from '../../../session/session.ts'
 import { claimPart } from '../../../session/transfer/part-files.ts'
-import { fetchBackup, findBackup, unpackedSnapshot, type BackupJson } from '../../backups/api.ts'
-import type { NewSpool } from '../spools.ts'
+import type { BackupJson } from '../backups/backup-model.ts'
+import { fetchBackup } from '../backups/fetch-backup.ts'
+import { findBackup } from '../backups/read-backups.ts'
+import { unpackedSnapshot } from '../backups/unpack.ts'
 import type { Past, Wanted } from './model.ts'
 import { memberIdsIn } from './origin.ts'
+import type { NewSpool } from './spools.ts'
 
 export interface Reading {
   range: KeyRange

@@ -1,4 +1,4 @@
-import type { BackupJson } from '../info/backup-model.ts'
+import type { BackupJson } from './backup-model.ts'
 
 /**
  * Marks the last backup before each large drop of keys, as job/retention.sh does. This also finds drops between the backups of different

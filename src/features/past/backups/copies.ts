@@ -4,8 +4,8 @@ import { basename, dirname, join, sep } from 'node:path'
 import { DeployError, usageError } from '../../../base/errors.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { nameProblem } from '../../../inventory/names.ts'
-import type { BackupJson } from '../info/backup-model.ts'
-import { backupOf, Fields } from '../info/parse-backups.ts'
+import type { BackupJson } from './backup-model.ts'
+import { backupOf, Fields } from './parse-backups.ts'
 import { newestFirst } from './choose-backup.ts'
 
 /** A local directory with what `copyWith` has copied, or with a copy of the whole directory of the backups. */

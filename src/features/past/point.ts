@@ -1,9 +1,14 @@
-import { refusedError, type DeployError } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
-import { markBefore, markText, timeText, type Moment, type TimeMark } from '../../../etcd/moment.ts'
-import type { Session } from '../../../session/session.ts'
-import { bytesText, countText, secondsText } from '../../../ui/units.ts'
-import { markOfBackup, spansText, type BackupJson } from '../../backups/api.ts'
+import { refusedError, type DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
+import { markBefore, markText, timeText, type Moment, type TimeMark } from '../../etcd/moment.ts'
+import type { Session } from '../../session/session.ts'
+import { bytesText, countText, secondsText } from '../../ui/units.ts'
+import type { Archive } from './archive.ts'
+import type { BackupJson } from './backups/backup-model.ts'
+import { markOfBackup } from './backups/choose-backup.ts'
+import { spansText } from './backups/spans-text.ts'
+import { chooseBackup, newestOf, type BackupChoice } from './newest-backup.ts'
+import { isLarge } from './read-snapshot.ts'
 import {
   notAskedText,
   reachFrom,
@@ -12,10 +17,7 @@ import {
   saveJournal,
   timeOfEnd,
   type Journal,
-} from '../../journal/api.ts'
-import { isLarge } from '../on-hosts/stays-on-hosts.ts'
-import { chooseBackup, newestOf, type BackupChoice } from '../snapshot/newest-backup.ts'
-import type { Archive } from './archive.ts'
+} from '../journal/api.ts'
 
 /** The data of a cluster at one revision: a backup, and the journal that leads from it to a later revision. */
 export interface Point {

@@ -4,7 +4,7 @@
 # shellcheck disable=SC2034 # space.sh uses them
 directory=$1 data=$2 wal=$3 service=$4
 . ../../../observe/disk/existing-part.sh
-. ../job/space.sh
+. ../../backups/job/space.sh
 
 disk=$(existing_part "$directory") data_size=$(database_size)
 [ -e "$data" ] || data=$(existing_part "$data")
@@ -20,7 +20,7 @@ for unit in backup backup-test; do
   echo "$unit=${cause:-see its journal}"
 done
 
-. ./need-readable.sh
+. ../../backups/info/need-readable.sh
 for info in "$directory"/*/*.info; do
   [ -e "${info%.info}.db" ] || continue
   printf '\ninfo=%s\n' "$info"

@@ -9,11 +9,9 @@ import { shellFile } from '../../../base/shell-file.ts'
 import type { Session } from '../../../session/session.ts'
 import { cleanLine } from '../../../ui/text.ts'
 import { countText } from '../../../ui/units.ts'
-import type { BackupHost, BackupJson, UnreadHost } from '../info/backup-model.ts'
+import type { BackupHost, BackupJson, UnreadHost } from './backup-model.ts'
 import { newestFirst } from './choose-backup.ts'
-import { parseBackups } from '../info/parse-backups.ts'
-
-export type { BackupJson } from '../info/backup-model.ts'
+import { parseBackups } from './parse-backups.ts'
 
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 type Warning = Context & Pick<Session, 'emit'>
@@ -109,4 +107,4 @@ export function neededBackup({ backup, file }: Cluster): NonNullable<Cluster['ba
   throw usageError(`${file} sets no backup`, `add one, then run ${suggest`up`}: backup: { every: '6h' }`)
 }
 
-const list = shellFile(import.meta.url, '../info/list-backups.sh')
+const list = shellFile(import.meta.url, './list-backups.sh')

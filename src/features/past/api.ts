@@ -1,0 +1,38 @@
+/**
+ * Past data: backups, their copies, the journal and etcd's history. This directory has no command. It leads from an
+ * argument to a source, and from there to a verified file or to keys.
+ */
+export { archiveIn, archiveOnHosts, type Archive } from './archive.ts'
+export type { BackupHost, BackupJson, ListedHost, RestoreRequest } from './backups/backup-model.ts'
+export { backupRemarks, doubtsAbout, markOfBackup, newestFirst, newestGood } from './backups/choose-backup.ts'
+export { copiesIn, type Copies } from './backups/copies.ts'
+export { fetchBackup } from './backups/fetch-backup.ts'
+export { clockToleranceMs, timeOf } from './backups/parse-backups.ts'
+export {
+  findBackup,
+  listingOf,
+  listingWarnings,
+  neededBackup,
+  pathOf,
+  readBackupHosts,
+  readBackups,
+  readListing,
+  refuseUnknown,
+} from './backups/read-backups.ts'
+export { spansText } from './backups/spans-text.ts'
+export { unpackedSnapshot } from './backups/unpack.ts'
+export {
+  neededMoment,
+  sourceText,
+  wantedOf,
+  type MomentOptions,
+  type Past,
+  type SourceJson,
+  type Wanted,
+} from './keys/model.ts'
+export { shareNoMember } from './keys/origin.ts'
+export { isFile, NotInSnapshot, readBackup, readFile, readFrom } from './keys/snapshot.ts'
+export { readPresent, readRevision, withSpools, type NewSpool, type Present } from './keys/spools.ts'
+export { newestOf } from './newest-backup.ts'
+export { allAfter, choosePoint, reportReplay, type Point, type PointChoice, type Replayed } from './point.ts'
+export { isLarge, isLargeFile, readSnapshot } from './read-snapshot.ts'

@@ -1,0 +1,39 @@
+import { statSync } from 'node:fs'
+import { basename } from 'node:path'
+
+import { task } from '../../engine/task.ts'
+import { snapshotToRestore, type SnapshotToRestore } from '../../etcd/snapshot/snapshot-status.ts'
+import type { Session } from '../../session/session.ts'
+
+/** Verifies and reads a file on the controller, and shows the progress if that takes long. */
+export function readSnapshot(
+  { emit, signal }: Pick<Session, 'emit' | 'signal'>,
+  file: string,
+  options: { skipHashCheck?: boolean } = {},
+): Promise<SnapshotToRestore> {
+  const { skipHashCheck = false } = options
+  if (!isLargeFile(file)) return snapshotToRestore(file, { skipHashCheck, signal })
+  return task(emit, { id: 'read-snapshot', what: `verify ${basename(file)}` }, (onProgress) =>
+    snapshotToRestore(file, { skipHashCheck, signal, onProgress }),
+  )
+}
+
+/** False also if the file cannot be read: its reader explains why. */
+export function isLargeFile(file: string): boolean {
+  try {
+    return isLarge({ sizeBytes: statSync(file).size })
+  } catch {
+    return false
+  }
+}
+
+/** Each learner costs some seconds, in which the controller can send a smaller database to all members. */
+export function isLarge({
+  sizeBytes,
+  totalSizeBytes = sizeBytes,
+}: {
+  sizeBytes: number
+  totalSizeBytes?: number | undefined
+}): boolean {
+  return totalSizeBytes >= 32 * 2 ** 20
+}
