@@ -198,7 +198,7 @@ export class ClusterPki {
   }
 
   /** A new cluster with roles admits only members at its peer port from the start. A restore keeps the choice of its `pki/`. */
-  peerName(store: PkiStore | undefined, formation: Formation): PeerNameStage | undefined {
+  peerName(store: PkiStore | undefined, formation: Pick<Formation, 'kind'>): PeerNameStage | undefined {
     const isNew = formation.kind === 'bootstrap' && (store === undefined || this.#options.isFirstUp === true)
     const isolates = isNew && this.#cluster.auth !== undefined && needsPeerName(this.#cluster, store)
     return isolates ? 'required' : store?.peerName

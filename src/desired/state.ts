@@ -4,6 +4,7 @@ import type { DesiredFile } from './file.ts'
 import type { ObservedState, ReachedHost } from '../observe/state.ts'
 import type { SnapshotStatus } from '../etcd/snapshot/snapshot-status.ts'
 import type { Formation } from './formation.ts'
+import type { FeatureFiles } from '../etcd/feature-files.ts'
 import type { Secret } from '../base/secret.ts'
 import type { ThrowawayRoot } from '../pki/throwaway-root.ts'
 
@@ -87,5 +88,22 @@ export type StageTarget = string
 
 /** The engine's types for an etcd cluster. */
 export type EtcdChange = Change<ObservedState>
-export type EtcdStep = Step<DesiredState, ObservedState>
-export type EtcdStage = Stage<DesiredState, ObservedState, StageTarget>
+
+export interface EtcdStep extends Step<DesiredState, ObservedState> {
+  /** What the step installs from the controller. A built-in command prepares only the inputs of its steps. */
+  inputs?: {
+    binaries?: true
+    /** The unit and the settings, for all members or for those that the step restarts. */
+    settings?: 'all' | 'restarted'
+    /** The files of a feature, with their secrets. */
+    files?: FeatureFiles
+  }
+}
+
+export interface EtcdStage extends Stage<DesiredState, ObservedState, StageTarget> {
+  steps: readonly EtcdStep[]
+}
+
+/** The desired state for steps that only stop or remove members. It needs neither `pki/` nor a formed cluster. */
+export type DesiredHosts = Pick<DesiredState, 'cluster' | 'keepsBinaries' | 'keepsSecrets'>
+export type HostsStep = Step<DesiredHosts, ObservedState>

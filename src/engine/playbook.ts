@@ -103,19 +103,19 @@ export interface Provider<W, S, T = unknown> {
   /** At least one change is certain, so the run takes the locks at once instead of reading the hosts first. */
   readonly certainToChange?: boolean
   /** Returns the probes for a host. Probes that only serve the checks before the first change are left out later. */
-  probes(host: string, when?: 'before changes' | 'during changes'): Probe[]
-  observedFrom(readings: ReadonlyMap<string, HostReading>): S
+  readonly probes: (host: string, when?: 'before changes' | 'during changes') => Probe[]
+  readonly observedFrom: (readings: ReadonlyMap<string, HostReading>) => S
   /**
    * Prepares certificates and binaries on the controller, and returns the desired state. Only `apply` writes or downloads. `compare` returns
    * undefined if a change is certain, for example if there are no certificates yet.
    */
-  prepare(observed: S, options: Preparation<T>): Promise<W | undefined>
+  readonly prepare: (observed: S, options: Preparation<T>) => Promise<W | undefined>
   /** Returns all problems that depend on the hosts alone. */
-  check(observed: S): Problem[]
+  readonly check: (observed: S) => Problem[]
   /** Returns all problems that depend on the desired state, too. */
-  checkDesired(desired: W, observed: S): Problem[]
+  readonly checkDesired: (desired: W, observed: S) => Problem[]
   /** The quorum check. Returns undefined if the member may be taken down. */
-  guard(change: Change<S>, desired: W, observed: S): Problem | undefined
+  readonly guard: (change: Change<S>, desired: W, observed: S) => Problem | undefined
 }
 
 export interface Preparation<T = unknown> {

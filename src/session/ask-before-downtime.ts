@@ -1,49 +1,47 @@
-import type { DesiredState, EtcdStage, StageTarget } from '../desired/state.ts'
+import type { DesiredState, EtcdStage } from '../desired/state.ts'
 import { narrow, nextWave, stageAt } from '../engine/plan.ts'
-import type { Provider } from '../engine/playbook.ts'
 import type { Problem } from '../engine/problem.ts'
 import { areAllHealthy } from '../observe/all-healthy.ts'
 import { quorumOf } from '../etcd/quorum.ts'
 import type { ObservedState } from '../observe/state.ts'
+import type { ClusterProvider } from './etcd-provider.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
-
-type EtcdLike = Provider<DesiredState, ObservedState, StageTarget>
 
 /**
  * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a member is not healthy, the
  * changes before that restart may repair it, so the engine asks only right before the restart.
  */
-export function askBeforeDowntime(
-  provider: EtcdLike,
+export function askingBeforeDowntime(
+  provider: ClusterProvider,
   stages: readonly EtcdStage[],
   { ask, on }: Pick<Session, 'ask' | 'on'>,
   options: Pick<ChangeOptions, 'allowDowntime'>,
-): void {
-  const [prepare, guard] = [provider.prepare.bind(provider), provider.guard.bind(provider)]
+): ClusterProvider {
   // The user may agree after the run has begun, here or at a pause.
-  provider.guard = (...about) => {
-    const refusal = guard(...about)
+  const guard: ClusterProvider['guard'] = (...about) => {
+    const refusal = provider.guard(...about)
     return options.allowDowntime === true && refusal?.allowedBy !== undefined ? undefined : refusal
   }
   let isFirst = true
-  provider.prepare = async (observed, preparation) => {
-    const desired = await prepare(observed, preparation)
+  const prepare: ClusterProvider['prepare'] = async (observed, preparation) => {
+    const desired = await provider.prepare(observed, preparation)
     if (desired === undefined || preparation.purpose !== 'apply' || !isFirst) return desired
     isFirst = false
     const { length } = desired.cluster.nodes
     if (length > quorumOf(length) || !areAllHealthy(desired.cluster, observed)) return desired
-    const { error, allowedBy } = firstRefusal(provider, stages, on, { desired, observed }) ?? {}
+    const { error, allowedBy } = firstRefusal(guard, stages, on, { desired, observed }) ?? {}
     if (error === undefined || allowedBy === undefined) return desired
     if (!(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
     options.allowDowntime = true
     return desired
   }
+  return { ...provider, guard, prepare }
 }
 
 /** Predicts the waves until the first one that stops a member. A stage with a target has another desired state, which is not known yet. */
 function firstRefusal(
-  provider: EtcdLike,
+  guard: ClusterProvider['guard'],
   stages: readonly EtcdStage[],
   on: Session['on'],
   { desired, observed }: { desired: DesiredState; observed: ObservedState },
@@ -56,7 +54,7 @@ function firstRefusal(
       const wave = nextWave(narrow(stage.steps, on), atStage, predicted)
       if (wave.length === 0) break
       const down = wave.find(({ takesDown }) => takesDown !== undefined)
-      if (down !== undefined) return provider.guard(down, atStage, predicted)
+      if (down !== undefined) return guard(down, atStage, predicted)
       predicted = wave.reduce((state, change) => change.predict(state), predicted)
     }
     if (stage.pause !== undefined) return undefined

@@ -1,29 +1,31 @@
 import { newerFiles, newerText } from '../observe/newer-files.ts'
-import type { EtcdProvider } from './etcd-provider.ts'
+import type { ClusterProvider } from './etcd-provider.ts'
 import type { EtcdStep } from '../desired/state.ts'
 import type { ObservedState } from '../observe/state.ts'
 import { notConfirmed } from './confirm.ts'
 import type { Session } from './session.ts'
 
-type Stages = readonly { steps: readonly Pick<EtcdStep, 'name'>[] }[]
+type Stages = readonly { steps: readonly Pick<EtcdStep, 'inputs'>[] }[]
 type Asking = Pick<Session, 'cluster' | 'ask' | 'emit' | 'on'>
 
 /** Before the first change, asks whether this etcd-deploy may replace files that a newer one has written. */
-export function askBeforeOlderFiles(provider: Pick<EtcdProvider, 'prepare'>, stages: Stages, session: Asking): void {
-  const { prepare } = provider
-  provider.prepare = async (observed, preparation) => {
-    if (preparation.purpose !== 'plan') await confirmOlderFiles(stages, session, observed)
-    return prepare(observed, preparation)
+export function askingBeforeOlderFiles(provider: ClusterProvider, stages: Stages, session: Asking): ClusterProvider {
+  return {
+    ...provider,
+    async prepare(observed, preparation) {
+      if (preparation.purpose !== 'plan') await confirmOlderFiles(stages, session, observed)
+      return provider.prepare(observed, preparation)
+    },
   }
 }
 
-/** Asks at most once in a session. */
+/** Asks at most once in a session, and only about units and settings: certificates are the same for all versions. */
 export async function confirmOlderFiles(
   stages: Stages,
   { cluster, ask, emit, on }: Asking,
   observed: ObservedState,
 ): Promise<void> {
-  if (agreed.has(ask) || !stages.some(({ steps }) => steps.some(({ name }) => writesUnits.has(name)))) return
+  if (agreed.has(ask) || !stages.some(({ steps }) => steps.some(({ inputs }) => inputs?.settings !== undefined))) return
   const newer = newerFiles(cluster, observed).filter(({ host }) => on?.has(host) ?? true)
   if (newer.length === 0) return
   const hosts = newer.map(({ host }) => host).join(', ')
@@ -40,6 +42,3 @@ export async function confirmOlderFiles(
 }
 
 const agreed = new WeakSet<Session['ask']>()
-
-/** Steps that write the unit and the settings of members. Certificates are the same for all versions. */
-const writesUnits: ReadonlySet<string> = new Set(['configuration', 'rolling restart'])

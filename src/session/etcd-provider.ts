@@ -30,8 +30,10 @@ import { readSecrets } from './step-inputs.ts'
 import type { ParsedProbe } from '../observe/probe/parsed.ts'
 import { signerProblems } from '../preflight/signer.ts'
 
+export type ClusterProvider = Provider<DesiredState, ObservedState, StageTarget>
+
 /** Provides one etcd cluster to the engine: its probes, its desired state and its checks. */
-export class EtcdProvider implements Provider<DesiredState, ObservedState, StageTarget> {
+export class EtcdProvider implements ClusterProvider {
   readonly #options: ProviderOptions
   readonly #cluster: Cluster
   /** The cluster token, if this run bootstraps a cluster. */
@@ -40,34 +42,31 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
   #binaries: Promise<BroughtBinaries> | undefined
   #before: ObservedState | undefined
   #hasObservedCluster = false
-  certainToChange = false
-  #store: PkiStore | undefined
+  readonly certainToChange: boolean
+  readonly #store: PkiStore | undefined
   /** The facts in `pki/` at the start of the run, which changes them. */
-  #recorded: { isFormed: boolean; left: readonly Left[] } = { isFormed: false, left: [] }
+  readonly #recorded: { isFormed: boolean; left: readonly Left[] }
   /** The store after the last `prepare`. */
   #ready: PkiStore | undefined
 
-  constructor(options: ProviderOptions, state: StoredState) {
-    this.#options = options
-    const { cluster, leaves, clusterDuring } = options
-    const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
-    this.#cluster = clusterDuring?.(remaining) ?? remaining
-    const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
-    const isFirstUp = options.restores === undefined && options.operation === undefined
-    const isRecovery = options.restores !== undefined
-    this.#pki = new ClusterPki({ ...options, state, cluster: this.#cluster, replacesRevoked, isFirstUp, isRecovery })
+  /** Reads `pki/` first, which the checks need. */
+  static async open(options: ProviderOptions, state: StoredState): Promise<EtcdProvider> {
+    const pki = pkiOf(options, state)
+    return new EtcdProvider(options, state, pki, await pki.open())
   }
 
-  /** Reads `pki/`, which the first check needs. */
-  async open(): Promise<void> {
-    const store = await this.#pki.open()
+  /** Without `store`, the checks treat `pki/` as missing. */
+  constructor(options: ProviderOptions, state: StoredState, pki = pkiOf(options, state), store?: PkiStore) {
+    this.#options = options
+    this.#cluster = clusterOf(options)
+    this.#pki = pki
     // Without `pki/`, certificates must be issued.
-    this.certainToChange = store === undefined || this.#options.isCertain === true
+    this.certainToChange = store === undefined || options.isCertain === true
     this.#store = store
     this.#recorded = { isFormed: store?.formed !== undefined, left: store?.left ?? [] }
   }
 
-  probes = (host: string, when: 'before changes' | 'during changes' = 'before changes'): Probe[] => {
+  readonly probes = (host: string, when: 'before changes' | 'during changes' = 'before changes'): Probe[] => {
     const node = this.#nodeOf(host)
     if (node === undefined) return []
     const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
@@ -88,7 +87,7 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return node === undefined ? [] : probes.map((of) => of(clusterOn(this.#cluster, node)))
   }
 
-  observedFrom = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
+  readonly observedFrom = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
     const observed = {
       hosts: new Map(
         [...readings].map(([name, reading]) => {
@@ -104,13 +103,13 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return observed
   }
 
-  check = (all: ObservedState): Problem[] => {
+  readonly check = (all: ObservedState): Problem[] => {
     const isFormed = this.#hasObservedCluster || this.#recorded.isFormed
     const { left } = this.#recorded
     return clusterProblems(this.#options, { cluster: this.#cluster, store: this.#store, isFormed, left }, all)
   }
 
-  checkDesired = ({ formation }: DesiredState, all: ObservedState): Problem[] => {
+  readonly checkDesired = ({ formation }: DesiredState, all: ObservedState): Problem[] => {
     const observed = withoutRemoved(this.#cluster, this.#options, all)
     // `plan` of a new cluster has written nothing to `pki/`.
     const isIsolating = this.#pki.peerName(this.#ready, formation) !== this.#ready?.peerName
@@ -131,10 +130,10 @@ export class EtcdProvider implements Provider<DesiredState, ObservedState, Stage
     return may === 'restart' ? (on ?? new Set(this.#cluster.nodes.map(({ name }) => name))) : undefined
   }
 
-  guard = (change: EtcdChange, _: DesiredState, observed: ObservedState): Problem | undefined =>
+  readonly guard = (change: EtcdChange, _: DesiredState, observed: ObservedState): Problem | undefined =>
     guard(this.#cluster, change, observed)
 
-  prepare = async (
+  readonly prepare = async (
     all: ObservedState,
     { purpose, target }: Preparation<StageTarget>,
   ): Promise<DesiredState | undefined> => {
@@ -237,9 +236,19 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
         : undefined,
     ...change,
   }
-  const provider = new EtcdProvider(options, session.state)
-  await provider.open()
-  return provider
+  return EtcdProvider.open(options, session.state)
 }
 
 export type ProviderWishes = ClusterChange & Pick<ProviderOptions, 'recorded'>
+
+function clusterOf({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster {
+  const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
+  return clusterDuring?.(remaining) ?? remaining
+}
+
+function pkiOf(options: ProviderOptions, state: StoredState): ClusterPki {
+  const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
+  const isFirstUp = options.restores === undefined && options.operation === undefined
+  const isRecovery = options.restores !== undefined
+  return new ClusterPki({ ...options, state, cluster: clusterOf(options), replacesRevoked, isFirstUp, isRecovery })
+}

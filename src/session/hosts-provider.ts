@@ -8,9 +8,9 @@ import { readHost } from '../observe/parse/host.ts'
 import type { ObservedState } from '../observe/state.ts'
 import { unreachableProblems } from '../preflight/unreachable.ts'
 import { checkUnfinished, unfinishedOperation } from '../preflight/unfinished.ts'
-import type { DesiredState } from '../desired/state.ts'
+import type { DesiredHosts } from '../desired/state.ts'
 
-export type HostsProvider = Provider<DesiredState, ObservedState>
+export type HostsProvider = Provider<DesiredHosts, ObservedState>
 
 /** Provides the hosts without certificates and binaries. The cluster does not need to exist. */
 export function hostsProvider(cluster: Cluster, recorded: OperationRecord | undefined): HostsProvider {
@@ -25,7 +25,7 @@ export function hostsProvider(cluster: Cluster, recorded: OperationRecord | unde
     check: (observed) => [...otherOperation(recorded, observed), ...unreachableHosts(cluster, observed)],
     checkDesired: () => [],
     guard: (change, _, observed) => guard(cluster, change, observed),
-    prepare: () => Promise.resolve({ cluster, formation: { kind: 'bootstrap', token: '' }, members: new Map() }),
+    prepare: () => Promise.resolve({ cluster }),
   }
 }
 

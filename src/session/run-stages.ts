@@ -1,9 +1,9 @@
 import { recordApplied } from './applied.ts'
-import { askBeforeDowntime } from './ask-before-downtime.ts'
+import { askingBeforeDowntime } from './ask-before-downtime.ts'
 import { inputsOf, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
-import { askBeforeOlderFiles } from './ask-before-older-files.ts'
+import { askingBeforeOlderFiles } from './ask-before-older-files.ts'
 import type { Intent } from '../engine/intent.ts'
-import { converge } from '../engine/run.ts'
+import { applyStages } from './apply.ts'
 import type { Outcome, RunContext } from '../engine/run-context.ts'
 import type { ObservedState } from '../observe/state.ts'
 import type { EtcdStage } from '../desired/state.ts'
@@ -12,7 +12,7 @@ import type { ClusterChange } from './cluster-change.ts'
 import { openProvider } from './etcd-provider.ts'
 import { waysOut } from '../preflight/unfinished.ts'
 import type { ChangeOptions } from './options.ts'
-import { contextOf, type Session } from './session.ts'
+import type { Session } from './session.ts'
 import { unreachable } from './connect.ts'
 import { membersToRecord } from '../desired/recorded-members.ts'
 
@@ -21,6 +21,7 @@ export interface Running extends ClusterChange, Pick<RunContext, 'atPause'> {
   pauses?: 'next' | 'all' | undefined
 }
 
+/** Applies stages that lead to the inventory: reads their inputs, asks what they need, and records the result. */
 export async function runStages(
   session: Session,
   listed: readonly EtcdStage[],
@@ -31,15 +32,14 @@ export async function runStages(
   // An operation must come to its end, so a missing secret or a failing step of a side feature is only a warning.
   const areOptional = intent !== undefined
   const stages = areOptional ? withOptionalFiles(listed) : listed
-  const writes = (step: string): boolean => listed.some(({ steps }) => steps.some(({ name }) => name === step))
-  if (change.may !== 'restart') await session.sharing?.beforeApplying(writes('configuration') ? 'all' : 'certificates')
+  const writesAll = listed.some(({ steps }) => steps.some(({ inputs }) => inputs?.settings === 'all'))
+  if (change.may !== 'restart') await session.sharing?.beforeApplying(writesAll ? 'all' : 'certificates')
   const { binaries, secretsOf } = inputsOf(listed)
   const uses = { binaries, secretsOf: await withReadableSecrets(session, secretsOf, { areOptional }) }
-  const provider = await openProvider(session, { ...(operation && { operation }), uses, ...change })
-  const context = { ...contextOf(session, options), intent, pauses, atPause }
-  askBeforeOlderFiles(provider, stages, session)
-  askBeforeDowntime(provider, stages, session, options)
-  const outcome = await converge(stages, provider, context).catch(async (error: unknown) => {
+  const opened = await openProvider(session, { ...(operation && { operation }), uses, ...change })
+  const provider = askingBeforeDowntime(askingBeforeOlderFiles(opened, stages, session), stages, session, options)
+  const work = { stages, provider, intent, pauses, atPause }
+  const outcome = await applyStages(session, work, options).catch(async (error: unknown) => {
     if (intent !== undefined && !session.signal.aborted) await warnOfUnfinished(session)
     throw error
   })

@@ -16,10 +16,10 @@ export const noInputs: Inputs = { binaries: false, secretsOf: [] }
 
 /** Returns the inputs of the controller that these stages use. */
 export function inputsOf(stages: readonly Pick<EtcdStage, 'steps'>[]): Inputs {
-  const names = new Set(stages.flatMap(({ steps }) => steps.map(({ name }) => name)))
+  const inputs = stages.flatMap(({ steps }) => steps.flatMap((step) => step.inputs ?? []))
   return {
-    binaries: names.has('binaries') || names.has('next binaries'),
-    secretsOf: featureFiles().filter(({ step }) => names.has(step)),
+    binaries: inputs.some(({ binaries }) => binaries === true),
+    secretsOf: [...new Set(inputs.flatMap(({ files }) => files ?? []))],
   }
 }
 
@@ -64,9 +64,9 @@ export async function withReadableSecrets(
 /** Moves the steps that install the files of features behind all stages, where their failure is a warning. */
 export function withOptionalFiles(stages: readonly EtcdStage[]): EtcdStage[] {
   return stages.map((stage) => {
-    const installed = featureFiles().filter(({ step }) => stage.steps.some(({ name }) => name === step))
+    const installed = inputsOf([stage]).secretsOf
     if (installed.length === 0) return stage
-    const steps = stage.steps.filter(({ name }) => installed.some(({ step }) => step === name))
+    const steps = stage.steps.filter(({ inputs }) => inputs?.files !== undefined)
     const what = installed.map((files) => files.what).join(' and ')
     const optional = { steps, what, next: `fix the cause, then run: ${suggest`up`}` }
     return { ...stage, steps: stage.steps.filter((step) => !steps.includes(step)), optional }

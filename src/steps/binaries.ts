@@ -16,6 +16,7 @@ import { shellFile } from '../base/shell-file.ts'
 /** Installs etcd and its tools, after the host has verified them. A new member gets etcdutl only while it starts, to save time. */
 export const binaries: EtcdStep = {
   name: 'binaries',
+  inputs: { binaries: true },
   next: (desired, observed) =>
     reachedHosts(observed).flatMap(([host, on]) => {
       const desiredFiles = desired.members.get(host)?.binaries ?? []

@@ -16,6 +16,7 @@ import { clusterOn } from '../inventory/paths/cluster-on.ts'
  */
 export const configuration: EtcdStep = {
   name: 'configuration',
+  inputs: { settings: 'all' },
   next: (desired, observed) => {
     const restartTogether = mayRestartTogether(desired, observed)
     return reachedHosts(observed).flatMap(([host, on]) => {

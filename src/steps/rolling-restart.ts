@@ -16,7 +16,10 @@ export const whereItDiffers: Pick<Restart, 'replaces' | 'reasonFor'> = {
 }
 
 /** Restarts such members one at a time: unhealthy members first, the leader last. */
-export const rollingRestart = restartStep({ name: 'rolling restart', ...whereItDiffers })
+export const rollingRestart: EtcdStep = {
+  ...restartStep({ name: 'rolling restart', ...whereItDiffers }),
+  inputs: { settings: 'restarted' },
+}
 
 /** Restarts all members that were started before `sinceMs`, a time of the controller's clock. */
 export function restartAll(sinceMs: number): EtcdStep {

@@ -4,12 +4,12 @@ import { memberAccess } from '../observe/etcdctl-shell.ts'
 import { memberState } from './scripts/startup-failure.ts'
 import { isLeader, transfereeFor, turnOf, voters } from '../observe/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
-import type { EtcdChange, EtcdStep } from '../desired/state.ts'
+import type { EtcdChange, HostsStep } from '../desired/state.ts'
 import { hostChange, stopped } from './host-change.ts'
 import { shellFile } from '../base/shell-file.ts'
 
 /** Stops the whole cluster: first all followers at once, then the leader. So no member becomes leader just before it is stopped. */
-export const stopAll: EtcdStep = {
+export const stopAll: HostsStep = {
   name: 'stop',
   barrier: true,
   reservedFor: 'stop',
@@ -23,7 +23,7 @@ export const stopAll: EtcdStep = {
 }
 
 /** Stops some members of a running cluster, one at a time: unhealthy members first, the leader last. */
-export const stopInTurn: EtcdStep = {
+export const stopInTurn: HostsStep = {
   name: 'stop in turn',
   next: ({ cluster }, observed) =>
     reachedHosts(observed)

@@ -3,7 +3,7 @@ import { suggest } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
-import { converge } from '../../engine/run.ts'
+import { applyStages } from '../../session/apply.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { observeAfterElection } from '../../observe/after-election.ts'
 import { identityProblems, targetProblems } from '../../observe/identity.ts'
@@ -13,7 +13,7 @@ import { checkStopWhileCorrupt } from '../../preflight/quorum/restart.ts'
 import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '../../preflight/unlisted-members.ts'
 import { confirmedOr, notConfirmed } from '../../session/confirm.ts'
 import type { ChangeOptions } from '../../session/options.ts'
-import { contextOf, withSession, type Session } from '../../session/session.ts'
+import { withSession, type Session } from '../../session/session.ts'
 import { unreachable } from '../../session/connect.ts'
 import { checkDeletedData } from '../../preflight/data/deleted.ts'
 import { checkForeignTraces } from '../../observe/foreign-traces.ts'
@@ -33,12 +33,9 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
     }
     const { default: playbook } = await import('../../../playbooks/stop.ts')
     const provider = stopProvider(cluster, targets, await session.state.record.read())
-    await converge(playbook({ whole }).stages, provider, {
-      ...contextOf(session, options),
-      on: targets,
-      // `stop` restarts no members.
-      restarted: new Set(),
-    })
+    // A stopped member must not appear as restarted in the summary.
+    const stopping = { ...session, on: targets, restarted: new Set<string>() }
+    await applyStages(stopping, { stages: playbook({ whole }).stages, provider }, options)
     if (on === undefined) for (const member of unlisted) warnStillRunning(session, observed, member)
     const absent = unreachable(connections).filter((name) => targets.has(name))
     const stopped = [...targets].filter((name) => !absent.includes(name)).join(', ')

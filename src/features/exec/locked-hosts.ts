@@ -1,5 +1,5 @@
 import type { EtcdChange } from '../../desired/state.ts'
-import { apply } from '../../engine/apply.ts'
+import { applyWave } from '../../session/apply.ts'
 import { takeLocks, type Locks } from '../../engine/locks.ts'
 import { combineErrors } from '../../base/errors.ts'
 import type { NodeName } from '../../inventory/model.ts'
@@ -34,7 +34,7 @@ export class LockedHosts {
 
   async apply(wave: EtcdChange[]): Promise<void> {
     this.session.signal.throwIfAborted()
-    const { failures } = await apply({ ...contextOf(this.session), probes: () => [] }, wave, ++this.#waves)
+    const failures = await applyWave(this.session, wave, ++this.#waves)
     if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
   }
 

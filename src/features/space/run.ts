@@ -1,13 +1,13 @@
-import type { EtcdStage } from '../../desired/state.ts'
-import { converge } from '../../engine/run.ts'
+import type { Problem } from '../../engine/problem.ts'
+import type { EtcdChange, EtcdStage } from '../../desired/state.ts'
+import { applyStages } from '../../session/apply.ts'
 import { DeployError } from '../../base/errors.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { reached, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import type { ClusterChange } from '../../session/cluster-change.ts'
 import { openProvider } from '../../session/etcd-provider.ts'
 import type { ChangeOptions } from '../../session/options.ts'
-import { contextOf, type Session } from '../../session/session.ts'
-import { withPlaybook } from '../../session/with-playbook.ts'
+import type { Session } from '../../session/session.ts'
 import { checkDefrag, checkNotCorrupt } from './checks.ts'
 import { defragsIn } from './steps.ts'
 
@@ -63,11 +63,9 @@ async function applyOn(
     steps.length === 0 ? [] : [{ name, steps, reached: () => false }],
   )
   const provider = await openProvider(session, run.change)
-  withPlaybook(provider, { stages, check: (_, observed) => checkNotCorrupt(observed) }, cluster)
-  const { guard } = provider
-  provider.guard = (next, desired, observed) =>
-    defragsIn([next]).flatMap(({ name }) => checkDefrag(cluster, name, observed))[0] ?? guard(next, desired, observed)
-  return (await converge(stages, provider, contextOf(session, run.options))).observed
+  const guard = (next: EtcdChange, _: unknown, observed: ObservedState): Problem | undefined =>
+    defragsIn([next]).flatMap(({ name }) => checkDefrag(cluster, name, observed))[0]
+  return (await applyStages(session, { stages, provider, check: checkNotCorrupt, guard }, run.options)).observed
 }
 
 /** A member that keeps crashing has a process now and then. */

@@ -1,12 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import type { EtcdChange } from '../../desired/state.ts'
-import { apply } from '../../engine/apply.ts'
+import { applyWave } from '../../session/apply.ts'
 import { observeHosts } from '../../observe/hosts.ts'
 import { isHealthy } from '../../observe/members.ts'
 import { ownProbe } from '../../observe/probe/answers.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { contextOf, type Session } from '../../session/session.ts'
+import type { Session } from '../../session/session.ts'
 import { withLocks } from '../../session/with-locks.ts'
 import { runs } from '../../steps/stop.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
@@ -21,13 +20,10 @@ export async function observeSettled(session: Session): Promise<ObservedState> {
     const waits = waitsForBusy(session.cluster, observed)
     const isSettled = waits.length === 0 && reachedHosts(observed).every(([, on]) => isHealthy(on) || !runs(on))
     if (isSettled || readingsLeft === 0) return observed
-    await (waits.length > 0 ? applyLocked(session, waits) : sleep(1000, undefined, { signal: session.signal }))
+    if (waits.length === 0) await sleep(1000, undefined, { signal: session.signal })
+    else {
+      const [failure] = await withLocks(session, (locked) => applyWave(locked, waits, 0))
+      if (failure !== undefined) throw failure
+    }
   }
-}
-
-async function applyLocked(session: Session, wave: EtcdChange[]): Promise<void> {
-  await withLocks(session, async (locked) => {
-    const { failures } = await apply({ ...contextOf(locked), probes: () => [] }, wave, 0)
-    if (failures[0] !== undefined) throw failures[0]
-  })
 }

@@ -72,8 +72,8 @@ export async function readStatus(
   const probes = known?.running.probes
   const observed = probes === undefined ? first : await observeHosts(context, probes)
   const options = { cluster, emit, signal, may: 'form' as const, recorded: operation, ...own, ...known?.running }
-  const provider = new EtcdProvider(options, session.state)
-  if (pki !== undefined) await provider.open()
+  const provider =
+    pki === undefined ? new EtcdProvider(options, session.state) : await EtcdProvider.open(options, session.state)
   const progress = known === undefined ? undefined : await progressIn(provider, known, observed)
   const [asked, journals, rejected, ofHosts, endedStates, drift, live] = await Promise.all([
     ask(context, observed, ended),

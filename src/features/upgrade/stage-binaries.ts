@@ -15,6 +15,7 @@ import { changeEach, type HostChange } from '../../steps/host-change.ts'
  */
 export const stageBinaries: EtcdStep = {
   name: 'next binaries',
+  inputs: { binaries: true },
   next: (desired, observed) =>
     changeEach(observed, (on, host) => {
       const { cluster } = desired

@@ -35,7 +35,7 @@ test.each([
   ['a new cluster with its own name', withSettings({ 'peer-cert-allowed-cn': 'x' }), 'bootstrap', true, undefined],
 ] as const)('the reserved name of %s', async (_, of, kind, isFirstUp, expected) => {
   const pki = new ClusterPki({ cluster: of, emit: () => {}, state: openState(of), isFirstUp })
-  expect(pki.peerName(await newStore(), { kind, token: '', clusterId: undefined })).toBe(expected)
+  expect(pki.peerName(await newStore(), { kind })).toBe(expected)
 })
 
 test('members require the name only after all have it, and the warning ends then', async () => {

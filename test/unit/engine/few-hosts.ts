@@ -12,7 +12,8 @@ export interface FewHosts {
   now: Map<string, string>
   events: RunEvent[]
   context: RunContext
-  provider: Provider<null, Read>
+  /** Tests replace its functions. */
+  provider: { -readonly [K in keyof Provider<null, Read>]: Provider<null, Read>[K] }
   /** All commands in their order: `read a`, `lock a`, `change a`. */
   commands: string[]
   /** Called before a command returns. */

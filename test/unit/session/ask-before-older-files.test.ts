@@ -3,10 +3,10 @@ import restart from '../../../playbooks/restart.ts'
 import rotateCerts from '../../../playbooks/rotate-certs.ts'
 import tlsEnable from '../../../playbooks/tls-enable.ts'
 import up from '../../../playbooks/up.ts'
-import { askBeforeOlderFiles } from '../../../src/session/ask-before-older-files.ts'
+import { askingBeforeOlderFiles } from '../../../src/session/ask-before-older-files.ts'
 import { layoutOf } from '../../../src/etcd/layout.ts'
 import { onceInstalled, textFile } from '../../../src/desired/file.ts'
-import type { EtcdProvider } from '../../../src/session/etcd-provider.ts'
+import { hostsProvider } from '../../../src/session/hosts-provider.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 const of = cluster()
@@ -24,13 +24,18 @@ interface Scene {
 async function asked({ stages = up.stages, revision = 999, on, answer = true, purpose = 'compare' }: Scene) {
   const questions: string[] = []
   let prepared = 0
-  const provider: Pick<EtcdProvider, 'prepare'> = { prepare: () => Promise.resolve(void prepared++) }
+  const counting = { ...hostsProvider(of, undefined), prepare: () => Promise.resolve(void prepared++) }
   const confirm = (question: string, flag: string): Promise<boolean> => {
     questions.push(`${flag}: ${question}`)
     return Promise.resolve(answer)
   }
-  const ask = { confirm } as unknown as Parameters<typeof askBeforeOlderFiles>[2]['ask']
-  askBeforeOlderFiles(provider, stages, { cluster: of, ask, emit: () => {}, on: on === undefined ? on : new Set([on]) })
+  const ask = { confirm } as unknown as Parameters<typeof askingBeforeOlderFiles>[2]['ask']
+  const provider = askingBeforeOlderFiles(counting, stages, {
+    cluster: of,
+    ask,
+    emit: () => {},
+    on: on === undefined ? on : new Set([on]),
+  })
   const text = `# Written by etcd-deploy 9.1.0, revision ${revision}.\n`
   const file = onceInstalled(textFile(env, text, { mode: 0o640, owner: 'root', group: 'etcd' }))
   const observed = { hosts: new Map([['node2', host(of, 'node2', { files: new Map([[env, file]]) })]]) }

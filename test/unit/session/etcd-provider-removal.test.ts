@@ -41,12 +41,10 @@ function observed(members = memberEntries(of), hosts: Record<string, ObservedHos
 
 async function providerOf(options: Partial<ProviderOptions>): Promise<EtcdProvider> {
   const { signal } = new AbortController()
-  const provider = new EtcdProvider(
+  return EtcdProvider.open(
     { cluster: rest, emit: () => {}, signal, may: 'change', ...options },
     openState(options.cluster ?? rest),
   )
-  await provider.open()
-  return provider
 }
 
 async function refusals(

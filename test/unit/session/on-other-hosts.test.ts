@@ -32,9 +32,7 @@ function observed(hosts: Record<string, ObservedHost>): ObservedState {
 
 async function providerOf(options: Partial<ProviderOptions>): Promise<EtcdProvider> {
   const { signal } = new AbortController()
-  const provider = new EtcdProvider({ cluster: of, emit: () => {}, signal, may: 'change', ...options }, openState(of))
-  await provider.open()
-  return provider
+  return EtcdProvider.open({ cluster: of, emit: () => {}, signal, may: 'change', ...options }, openState(of))
 }
 
 async function refusals(now: ObservedState, options: Partial<ProviderOptions>) {

@@ -1,5 +1,5 @@
 import { differing, putFiles, type DesiredFile } from '../../../desired/file.ts'
-import type { EtcdStep } from '../../../desired/state.ts'
+import type { EtcdStep, HostsStep } from '../../../desired/state.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { reachedHosts, withHost, type ObservedFile, type ReachedHost } from '../../../observe/state.ts'
 import { shellFile } from '../../../base/shell-file.ts'
@@ -11,6 +11,7 @@ import { enabledBy, jobLayoutOf } from './layout.ts'
 /** Installs the timers that save and test backups, and removes those that the inventory no longer has. */
 export const backupTimers: EtcdStep = {
   name: jobFiles.step,
+  inputs: { files: jobFiles },
   next: (desired, observed) =>
     reachedHosts(observed).flatMap(([host, on]) => {
       const desiredFiles = desired.members.get(host)?.featureFiles[jobFiles.step] ?? []
@@ -44,7 +45,7 @@ const link: ObservedFile = { type: 'link', mode: 0o777, owner: 'root', group: 'r
 const install = shellFile(import.meta.url, './install-timers.sh')
 
 /** Ends the backups of a host. The saved ones stay. */
-export const removeBackupTimer: EtcdStep = {
+export const removeBackupTimer: HostsStep = {
   name: 'timers for backups',
   next: ({ cluster, keepsSecrets }, observed) =>
     reachedHosts(observed).flatMap(([host, on]) => {

@@ -75,7 +75,7 @@ function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
   return stages.map(({ name, steps }) =>
     stage(
       name,
-      steps.map((step) => (step.name === start.name ? unlessStopped : step)),
+      steps.map((step) => (step === start ? unlessStopped : step)),
     ),
   )
 }

@@ -67,7 +67,7 @@ async function storeFor(session: Session, observed: ObservedState): Promise<PkiS
   if (store !== undefined) return pki.withSigner(store, observed)
   await refuseMismatch(session, observed, { may: 'form' })
   const created = await state.createPki(cluster.tls, issueTimes(observed, Date.now(), cluster.tls.leafDays).notBefore)
-  const peerName = pki.peerName(undefined, { kind: 'bootstrap', token: '' })
+  const peerName = pki.peerName(undefined, { kind: 'bootstrap' })
   if (peerName !== undefined) await created.setPeerName(peerName)
   return created
 }

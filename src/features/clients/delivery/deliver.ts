@@ -1,5 +1,5 @@
 import { suggest } from '../../../base/suggest.ts'
-import { apply } from '../../../engine/apply.ts'
+import { applyWave } from '../../../session/apply.ts'
 import type { Emit } from '../../../engine/events.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { refuse } from '../../../engine/refuse.ts'
@@ -49,7 +49,6 @@ async function deliverCertificates(
   const isExcused = ({ host }: { host: string | undefined }): boolean => excusedMachines(options).includes(host ?? '')
   const { unread, failures, notReloaded } = await withMachines(context, issued, async (readings, connections) => {
     const plan = compareDeliveries(readings, store)
-    const applier = { ...contextOf(session), connections, probes: () => [], fence: undefined }
     const [failed, skipped] = [[...plan.refused], new Set<string>()]
     const guarded = untilReloadFails()
     // A reload that is expected to fail comes last, so that it holds up no other machine.
@@ -60,9 +59,9 @@ async function deliverCertificates(
         changed.add(host)
         if (delivery.reloadWith !== planned[at]?.delivery.reloadWith) skipped.add(host)
       }
-      failed.push(...(await apply(applier, wave, index + 1)).failures)
+      failed.push(...(await applyWave(session, wave, index + 1, { connections, fence: undefined })))
     }
-    failed.push(...(await recordCommands(applier, plan.unrecorded)))
+    failed.push(...(await recordCommands({ ...contextOf(session), connections }, plan.unrecorded)))
     return { unread: plan.unread, failures: failed, notReloaded: skipped }
   })
   // A machine whose host key is refused has answered.

@@ -3,7 +3,7 @@ import { suggest } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { converge } from '../../../engine/run.ts'
+import { applyStages } from '../../../session/apply.ts'
 import { refuseUnwritable } from '../../../pki/writable.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { downProvider } from './provider.ts'
@@ -24,7 +24,7 @@ import {
 } from '../../../preflight/unlisted-members.ts'
 import { confirmedOr, notConfirmed } from '../../../session/confirm.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
-import { contextOf, withSession, type Session } from '../../../session/session.ts'
+import { withSession, type Session } from '../../../session/session.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { isSamePlace } from '../../../pki/state.ts'
 import { endedCluster, endedWarning } from '../../../preflight/ended-members.ts'
@@ -63,9 +63,9 @@ export function down(options: DownOptions): Promise<ExitCode> {
     await confirmed(session, purge, recorded, before)
     const keepsBinaries = !purge && (await lacksBinaries(session, before))
     const { default: playbook } = await import('../../../../playbooks/down.ts')
-    const context = contextOf({ ...session, on: undefined }, { allowDowntime: true })
+    const { stages } = playbook({ purge })
     const provider = downProvider(cluster, { without, clusterId, keepsBinaries })
-    const { observed } = await converge(playbook({ purge }).stages, provider, context)
+    const { observed } = await applyStages({ ...session, on: undefined }, { stages, provider }, { allowDowntime: true })
     for (const { hosts, folders } of setAsideAt(cluster, observed))
       emit({ type: 'note', message: `${hosts.join(', ')}: the data is kept in ${folders.join(' and ')}` })
     if (recorded !== undefined) await session.state.record.remove()

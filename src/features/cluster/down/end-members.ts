@@ -1,10 +1,10 @@
 import type { Problem } from '../../../engine/problem.ts'
-import { converge } from '../../../engine/run.ts'
+import { applyStages } from '../../../session/apply.ts'
 import { setAsideAt } from '../../../observe/archived-data.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { checkClusterId } from '../../../preflight/data/other-cluster.ts'
 import { downProvider } from './provider.ts'
-import { contextOf, type Session } from '../../../session/session.ts'
+import type { Session } from '../../../session/session.ts'
 
 interface Ending {
   moreProblems?: ((observed: ObservedState) => Problem[]) | undefined
@@ -26,12 +26,8 @@ export async function endMembers(
     keepsSecrets: isRestoring,
     ...(isRestoring && { ifLost }),
   })
-  const check = (now: ObservedState): Problem[] => [
-    ...provider.check(now),
-    ...checkClusterId(now, clusterId),
-    ...moreProblems(now),
-  ]
-  const { observed } = await converge(stages, { ...provider, check, certainToChange: true }, contextOf(session))
+  const check = (now: ObservedState): Problem[] => [...checkClusterId(now, clusterId), ...moreProblems(now)]
+  const { observed } = await applyStages(session, { stages, provider: { ...provider, certainToChange: true }, check })
   for (const { hosts, folders } of setAsideAt(session.cluster, observed))
     session.emit({ type: 'note', message: `${hosts.join(', ')}: the old data is kept in ${folders.join(' and ')}` })
 }

@@ -46,14 +46,7 @@ export function downProvider(
       return [...unreachable, ...foreign]
     },
     guard: () => undefined,
-    prepare: () =>
-      Promise.resolve({
-        cluster,
-        formation: { kind: 'bootstrap', token: '' },
-        members: new Map(),
-        keepsBinaries,
-        keepsSecrets,
-      }),
+    prepare: () => Promise.resolve({ cluster, keepsBinaries, keepsSecrets }),
   }
 }
 

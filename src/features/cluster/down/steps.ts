@@ -6,13 +6,13 @@ import { otherOwnerOf, formerConfigOf } from '../../../observe/ownership.ts'
 import { hasMemberData } from '../../../observe/member-data.ts'
 import type { ReachedHost } from '../../../observe/state.ts'
 import { ownWrappers } from '../../../observe/wrappers.ts'
-import type { EtcdStep } from '../../../desired/state.ts'
+import type { HostsStep } from '../../../desired/state.ts'
 import { changeEach, memberFolders, stopped, without } from '../../../steps/host-change.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { loginRemoval } from '../../../steps/root-login.ts'
 
 /** Stops and disables all members at once, because the cluster is being removed. */
-export const disableMember: EtcdStep = {
+export const disableMember: HostsStep = {
   name: 'stop',
   reservedFor: 'down',
   next: ({ cluster }, observed) =>
@@ -36,7 +36,7 @@ export const disableMember: EtcdStep = {
  * Renames `member/` in the data directory and in a separate WAL directory, or deletes it with `--purge`. It stays in the same directory,
  * which may be a mount point.
  */
-export function archiveData({ purge }: { purge: boolean }): EtcdStep {
+export function archiveData({ purge }: { purge: boolean }): HostsStep {
   return {
     name: 'data',
     reservedFor: 'down',
@@ -58,7 +58,7 @@ export function archiveData({ purge }: { purge: boolean }): EtcdStep {
 }
 
 /** Removes the unit, settings, certificates, binaries and formed marker. The accounts stay, because they own the data. */
-export const removeFiles: EtcdStep = {
+export const removeFiles: HostsStep = {
   name: 'files',
   reservedFor: 'down',
   next: ({ cluster, keepsBinaries = false, keepsSecrets = false }, observed) =>
@@ -71,7 +71,7 @@ export const removeFiles: EtcdStep = {
       const at = layoutOf(cluster)
       return {
         what: keepsBinaries ? 'remove service and settings' : 'remove service, binaries and settings',
-        why: `${left.join(', ')} left`,
+        why: `the host still has ${left.join(', ')}`,
         script: {
           text: removeAll,
           args: [

@@ -1,19 +1,19 @@
 import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 
-import { converge } from '../../../engine/run.ts'
+import { applyStages, providerFor } from '../../../session/apply.ts'
 import { exitCode, usageError, combineErrors, type ExitCode } from '../../../base/errors.ts'
 import type { Playbook } from '../../../steps/playbook.ts'
-import { withPlaybook } from '../../../session/with-playbook.ts'
-import { hostsProvider, type HostsProvider } from '../../../session/hosts-provider.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import { hostsProvider } from '../../../session/hosts-provider.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import { openProvider, type EtcdProvider } from '../../../session/etcd-provider.ts'
-import { askBeforeDowntime } from '../../../session/ask-before-downtime.ts'
-import { askBeforeOlderFiles } from '../../../session/ask-before-older-files.ts'
+import { openProvider, type ClusterProvider } from '../../../session/etcd-provider.ts'
+import { askingBeforeDowntime } from '../../../session/ask-before-downtime.ts'
+import { askingBeforeOlderFiles } from '../../../session/ask-before-older-files.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
 import { answerPlan, planWaves } from '../plan-waves.ts'
-import { contextOf, withSession, type Session } from '../../../session/session.ts'
+import { withSession, type Session } from '../../../session/session.ts'
 import { loadModule } from '../../../inventory/load-module.ts'
 import { checkedStage } from './validate-step.ts'
 import { playbookProblems, isRecord } from './validate-playbook.ts'
@@ -28,32 +28,36 @@ export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<
     const playbook = await loadPlaybook(path)
     return withSession({ command: `run ${playbook.name}` }, options, async (session) => {
       const { provider, toBeMade } = await providerOf(session, playbook)
+      const { stages } = playbook
+      const check = (observed: ObservedState): Problem[] => playbook.check?.(session.cluster, observed) ?? []
       if (options.dryRun === true) {
-        const { observed, waves } = await planWaves(session, provider, playbook.stages)
+        const { observed, waves } = await planWaves(session, providerFor({ stages, provider, check }), stages)
         await answerPlan(session, options, { inPki: await toBeMade(observed), waves })
         return exitCode.done
       }
       if (playbook.about !== 'hosts') await session.sharing?.beforeApplying('certificates')
-      askBeforeDowntime(provider, playbook.stages, session, options)
-      await converge(playbook.stages, provider, contextOf(session, options))
+      const asking = askingBeforeDowntime(provider, stages, session, options)
+      await applyStages(session, { stages, provider: asking, check }, options)
       return exitCode.done
     })
   })
 }
 
-/** Returns the provider with the probes and the check of the playbook. `toBeMade` lists the changes in `pki/`. */
+/** `toBeMade` lists the changes in `pki/`. */
 async function providerOf(
   session: Session,
   playbook: Playbook,
-): Promise<{ provider: EtcdProvider | HostsProvider; toBeMade(observed: ObservedState): Promise<readonly string[]> }> {
+): Promise<{ provider: ClusterProvider; toBeMade(observed: ObservedState): Promise<readonly string[]> }> {
   const { cluster } = session
   if (playbook.about === 'hosts') {
     const hosts = hostsProvider(cluster, await session.state.record.read())
-    return { provider: withPlaybook(hosts, playbook, cluster), toBeMade: () => Promise.resolve([]) }
+    // The public API gives every step a whole desired state. Without members, no step can bootstrap a cluster from it.
+    const desired = { cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
+    return { provider: { ...hosts, prepare: () => Promise.resolve(desired) }, toBeMade: () => Promise.resolve([]) }
   }
   const etcd = await openProvider(session)
-  askBeforeOlderFiles(etcd, playbook.stages, session)
-  return { provider: withPlaybook(etcd, playbook, cluster), toBeMade: (observed) => etcd.toBeMade(observed) }
+  const provider = askingBeforeOlderFiles(etcd, playbook.stages, session)
+  return { provider, toBeMade: (observed) => etcd.toBeMade(observed) }
 }
 
 /** Loads a playbook of the user in the same way as an inventory, and reports all its problems before any connection. */

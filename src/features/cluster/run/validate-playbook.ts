@@ -38,7 +38,7 @@ const reservedKeys: Partial<Record<string, string>> = {
 function stepProblems(at: string, step: Record<string, unknown>): string[] {
   const { name, probe, barrier, next, reservedFor } = step
   return [
-    ...unknownKeys(at, step, ['name', 'probe', 'barrier', 'next', 'reservedFor']),
+    ...unknownKeys(at, step, ['name', 'probe', 'barrier', 'next', 'reservedFor', 'inputs']),
     ...(typeof reservedFor !== 'string'
       ? []
       : [
