@@ -28,13 +28,12 @@ import type {
   Node,
   Paths,
   SecretSource,
-  Service,
   Timeouts,
   Tls,
 } from './model.ts'
 import { defaultPaths, pathOptions } from './paths/path-presets.ts'
 import { installedFolders } from './paths/path-rules.ts'
-import { defaultCaYears } from './rules.ts'
+import { plainOf } from './plain-keys.ts'
 import { secretSource } from './secret-source.ts'
 import { sshTarget, type Surroundings } from './ssh.ts'
 import { signerOf } from './signer-rules.ts'
@@ -52,16 +51,18 @@ export function cluster(inventory: Inventory, warnings: string[], at: Surroundin
     `passphrase of the shared state of ${inventory.cluster}`,
     at,
   )
+  const service = plainOf('service', inventory.service ?? {})
   return {
+    ...plainOf('inventory', inventory),
     name: inventory.cluster,
     version,
     nodes,
     binaries: binariesOf(inventory.binaries ?? 'official', at),
     tls: tlsOf(inventory.tls ?? {}),
     paths: pathsOf(inventory),
-    service: serviceOf(inventory.service ?? {}),
+    service,
     pki: pkiOf(inventory, at),
-    ...(inventory.backup && { backup: backupOf(inventory.backup, inventory.service?.name ?? 'etcd', at) }),
+    ...(inventory.backup && { backup: backupOf(inventory.backup, service.name, at) }),
     ...(inventory.auth && { auth: authOf(inventory.auth, inventory.cluster, at) }),
     ...(passphrase && { state: stateOf(passphrase, inventory) }),
     ...(deliveries.length > 0 && { deliveries }),
@@ -80,6 +81,7 @@ function memberNode(name: string, node: NodeOptions, all: Inventory, timeouts: T
     (kind) => ({ peer, client })[kind].address === 'localhost' && node[kind]?.listen === undefined,
   )
   return {
+    ...plainOf('node', node),
     name,
     peer,
     client: { ...client, advertise: [node.client?.advertise ?? client.address].flat().map(canonicalAddress) },
@@ -125,16 +127,12 @@ function sourceOf(source: BinariesSource, at: Surroundings): BinarySource {
 
 function tlsOf(tls: NonNullable<Inventory['tls']>): Tls {
   return {
-    mode: tls.mode ?? 'mutual',
+    ...plainOf('tls', tls),
     ...(tls.clientCertAuth === false && { clientCertAuth: false }),
     ...(tls.ipAddresses === false && { ipAddresses: false }),
     ...(tls.revoked !== undefined && { revoked: tls.revoked }),
-    key: tls.key ?? 'ecdsa-p256',
     subject: tls.subject ?? {},
     sans: (tls.sans ?? []).map(canonicalAddress),
-    certificates: tls.certificates ?? 'each',
-    leafDays: tls.leafDays ?? 365,
-    caYears: tls.caYears ?? defaultCaYears,
     clients: Object.fromEntries(
       Object.entries(tls.clients ?? {}).map(([name, { deliver: _, ...client }]) => [name, client]),
     ),
@@ -192,29 +190,15 @@ function pathsOf({ paths, binaries }: Inventory): Paths {
   }
 }
 
-function serviceOf({ name, user, group, adminGroup, gomaxprocs, dropIn }: NonNullable<Inventory['service']>): Service {
-  return {
-    name: name ?? 'etcd',
-    user: user ?? 'etcd',
-    group: group ?? 'etcd',
-    adminGroup: adminGroup ?? 'etcd-admin',
-    ...(gomaxprocs === undefined ? {} : { gomaxprocs }),
-    dropIn: dropIn ?? [],
-  }
-}
-
-function backupOf(
-  { every, keep, test, journal, directory, metricsDirectory, copyWith, secrets }: BackupOptions,
-  service: string,
-  at: Surroundings,
-): Backup {
+function backupOf(backup: BackupOptions, service: string, at: Surroundings): Backup {
+  const { every, test, journal, directory, metricsDirectory, copyWith, secrets } = backup
   const sources = Object.entries(secrets ?? {}).flatMap(([name, option]): [string, SecretSource][] => {
     const source = secretSource(option, name, at)
     return source === undefined ? [] : [[name, source]]
   })
   return {
     everyS: intervalS(every) ?? NaN,
-    keep: { last: 8, daily: 14, weekly: 8, ...keep },
+    ...plainOf('backup', backup),
     ...(test !== undefined && { testS: intervalS(test) ?? NaN }),
     ...(journal !== undefined && { journalS: intervalS(journal) ?? NaN }),
     directory: canonicalPath(directory ?? `/var/backups/${service}`),
@@ -224,10 +208,12 @@ function backupOf(
   }
 }
 
-function authOf({ root, roles = {}, users = {}, tokenTtl }: AuthOptions, clusterName: string, at: Surroundings): Auth {
+function authOf(auth: AuthOptions, clusterName: string, at: Surroundings): Auth {
+  const { root, roles = {}, users = {}, tokenTtl } = auth
   const label = (user: string): string => `password of etcd's user ${user} in ${clusterName}`
   const rootPassword = secretSource(root?.password, label('root'), at)
   return {
+    ...plainOf('auth', auth),
     ...(rootPassword && { root: { password: rootPassword } }),
     ...(tokenTtl !== undefined && { tokenTtl }),
     roles: Object.fromEntries(

@@ -1,9 +1,10 @@
 import type { FoundMember } from '../etcd/found-member.ts'
 import type { Secret } from '../base/secret.ts'
 import type { ClientCertificateOptions, RoleOptions, SubjectOptions } from './define.ts'
+import type { Plain } from './plain-keys.ts'
 
 /** The inventory after all checks, with defaults and converted units. All code except the loader uses this form. */
-export interface Cluster {
+export interface Cluster extends Plain<'inventory'> {
   name: string
   /** etcd version, exact: `3.6.17`. */
   version: string
@@ -30,7 +31,7 @@ export interface Cluster {
 }
 
 /** The users and roles that etcd must have, besides the user root and the role root. */
-export interface Auth {
+export interface Auth extends Plain<'auth'> {
   root?: { password: SecretSource }
   roles: Readonly<Record<string, Required<RoleOptions>>>
   users: Readonly<Record<string, AuthUser>>
@@ -45,10 +46,8 @@ export interface AuthUser {
 }
 
 /** Backups that the hosts save by themselves. */
-export interface Backup {
+export interface Backup extends Plain<'backup'> {
   everyS: number
-  /** How many backups stay: the last ones, and the newest of each day and week. */
-  keep: { last: number; daily: number; weekly: number }
   /** The time between two tests of a restore. */
   testS?: number
   /** The time between two runs that save the journal. */
@@ -79,7 +78,7 @@ export type Machine = Pick<Node, 'name' | 'ssh' | 'timeouts'>
 export type NodeName = string
 export type Architecture = 'amd64' | 'arm64' | 'ppc64le' | 's390x'
 
-export interface Node {
+export interface Node extends Plain<'node'> {
   /** etcd's member name. */
   name: NodeName
   peer: PeerEndpoint
@@ -140,8 +139,7 @@ export type BinarySource =
   | { kind: 'folder'; path: string }
   | { kind: 'installed'; path: string }
 
-export interface Tls {
-  mode: 'mutual' | 'server' | 'off'
+export interface Tls extends Plain<'tls'> {
   /** Present if clients need a certificate, but its common name is no user of etcd. */
   clientCertAuth?: false
   /** Present if the certificates of members contain only DNS names. */
@@ -150,14 +148,9 @@ export interface Tls {
   revoked?: string[]
   /** Set only while TLS is being enabled: which connections still work without it. */
   plain?: { peers: boolean; clients: boolean }
-  key: 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048' | 'rsa-3072' | 'rsa-4096'
   subject: Subject
   /** Additional names and addresses in every member's server certificate. */
   sans: string[]
-  /** Whether all members share one certificate. */
-  certificates: 'each' | 'shared'
-  leafDays: number
-  caYears: number
   /** Client certificates to issue, besides etcd-deploy's own: name → subject. */
   clients: Record<string, Omit<ClientCertificateOptions, 'deliver'>>
 }
@@ -206,17 +199,7 @@ export interface HostCluster extends Cluster {
   foundData?: string | undefined
 }
 
-export interface Service {
-  /** systemd unit, without `.service`. */
-  name: string
-  user: string
-  group: string
-  /** Group that may read the key of the admin's client certificate. */
-  adminGroup: string
-  gomaxprocs?: number
-  /** Additional lines for the unit's `[Service]` section. */
-  dropIn: string[]
-}
+export type Service = Plain<'service'>
 
 export interface Timeouts {
   connectMs: number

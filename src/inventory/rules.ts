@@ -8,6 +8,7 @@ import { deliveryProblems } from './delivery-rules.ts'
 import { listenProblems } from './listen-rules.ts'
 import { metricsPortProblems } from './metrics-port.ts'
 import { pathProblems } from './paths/path-rules.ts'
+import { defaults } from './schema.ts'
 import type { Partly } from './partly.ts'
 import { settingsProblems } from './settings-rules.ts'
 import { transportProblems } from './transport-rules.ts'
@@ -94,7 +95,7 @@ export function countWarnings(count: number): string[] {
 }
 
 function lifetimeProblems({ leafDays, caYears, clients }: Partly<NonNullable<Inventory['tls']>>): InventoryProblem[] {
-  const caDays = (caYears ?? defaultCaYears) * 365
+  const caDays = (caYears ?? defaults.tls.caYears) * 365
   const outlives = (path: InventoryProblem['path'], days: number | undefined): InventoryProblem[] =>
     days === undefined || days <= caDays
       ? []
@@ -117,8 +118,6 @@ function lifetimeProblems({ leafDays, caYears, clients }: Partly<NonNullable<Inv
 
 /** The client certificate that every cluster gets, for etcdctl on its hosts. */
 export const ownClient = 'admin'
-
-export const defaultCaYears = 10
 
 function withoutEffect(tls: Partly<NonNullable<Inventory['tls']>>): string[] {
   if (tls.mode === 'server' && tls.clientCertAuth !== undefined)

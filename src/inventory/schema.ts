@@ -6,6 +6,8 @@ import { intervalS, timeoutProblem } from './duration.ts'
 import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'
 import { jumpProblem } from './jump-text.ts'
 import { localPathProblem, mirrorProblem, privateKeyProblem } from './paths/local-path.ts'
+import type { Partly } from './partly.ts'
+import type { Sections } from './plain-keys.ts'
 import { pathPresets } from './paths/path-presets.ts'
 import { accountProblem, dropInProblem, loginProblem, nameProblem, subjectProblem, unitNameProblem } from './names.ts'
 import { signedKinds, signedKindsProblem, signWithProblem } from './signer-rules.ts'
@@ -328,7 +330,10 @@ const auth = z.strictObject({
     .exactOptional(),
 })
 
-/** The keys of an inventory, with checks for each value by itself. rules.ts checks whether values are valid together. */
+/**
+ * The keys of an inventory, with checks for each value by itself. rules.ts checks whether values are valid together.
+ * @internal The published types must not need zod.
+ */
 export const schema = z.strictObject({
   cluster: text(nameProblem),
   version: z.string(),
@@ -348,6 +353,16 @@ export const schema = z.strictObject({
   state: z.strictObject({ passphrase: secret }).exactOptional(),
 })
 
+/** The values of plain keys that an inventory leaves out. `schema` does not add them, as edits must not write them. */
+export const defaults = {
+  inventory: {},
+  node: {},
+  tls: { mode: 'mutual', key: 'ecdsa-p256', certificates: 'each', leafDays: 365, caYears: 10 },
+  service: { name: 'etcd', user: 'etcd', group: 'etcd', adminGroup: 'etcd-admin', dropIn: [] },
+  backup: { keep: { last: 8, daily: 14, weekly: 8 } },
+  auth: {},
+} satisfies Partly<Sections>
+
 function serialProblem(serial: string): string | undefined {
   if (/^[\da-f]+(:[\da-f]{2})*$/i.test(serial)) return undefined
   return `${quoted(serial)} is not a serial number: write it in hex, as openssl x509 -noout -serial prints it`
@@ -360,7 +375,7 @@ function refused<T>(problem: (value: T) => string | undefined): z.core.CheckFn<T
   }
 }
 
-function isRecord(value: unknown): boolean {
+export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

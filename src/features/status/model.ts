@@ -13,7 +13,7 @@ import type { JournalStatus } from '../journal/api.ts'
  * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time. `v` increases with
  * incompatible changes.
  */
-export interface ClusterStatus {
+export interface ClusterStatus extends SectionsJson {
   v: 1
   type: 'status'
   cluster: string
@@ -39,6 +39,23 @@ export interface ClusterStatus {
   /** The unfinished operation, if any. `finish` is the command that resumes it. */
   operation: OperationStatus | null
   drift: DriftStatus
+  warnings: {
+    /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
+    code?: string | undefined
+    host: string | null
+    message: string
+    next: string[]
+    /** This finding makes the exit code 1. */
+    isError?: true
+    /** This finding makes the exit code 4. */
+    needsAttention?: true
+  }[]
+  /** Also the exit code: 0 healthy, 1 something is broken, 4 drift, an unfinished operation, an expiring certificate, a full disk or a problem with backups. */
+  exitCode: 0 | 1 | 4
+}
+
+/** The keys that the sections of features add. */
+export interface SectionsJson {
   certificatesDue: CertificateDue[]
   /** Certificates that wait for a person to sign them. Absent if there are none, or if this controller has no `pki/`. */
   certificateRequests?: CertificateRequestStatus[]
@@ -56,34 +73,7 @@ export interface ClusterStatus {
   auth?: AuthStatus
   /** The runs of `maintain`. Absent if the hosts know of none, unless a signer decides the lifetimes. */
   maintenance?: MaintenanceStatus
-  warnings: {
-    /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
-    code?: string | undefined
-    host: string | null
-    message: string
-    next: string[]
-    /** This finding makes the exit code 1. */
-    isError?: true
-    /** This finding makes the exit code 4. */
-    needsAttention?: true
-  }[]
-  /** Also the exit code: 0 healthy, 1 something is broken, 4 drift, an unfinished operation, an expiring certificate, a full disk or a problem with backups. */
-  exitCode: 0 | 1 | 4
 }
-
-/** The keys that the sections of features add. */
-export type SectionsJson = Pick<
-  ClusterStatus,
-  | 'certificatesDue'
-  | 'certificateRequests'
-  | 'deliveries'
-  | 'clientCertificates'
-  | 'backups'
-  | 'backupsUnread'
-  | 'journal'
-  | 'auth'
-  | 'maintenance'
->
 
 export interface QuorumStatus {
   voters: number

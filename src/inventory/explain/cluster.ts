@@ -1,7 +1,7 @@
 import { defaultTokenTtl } from '../auth-names.ts'
 import { lookUp } from '../describe.ts'
 import { explainNode } from './node.ts'
-import { explained, secretText, values, type Explained } from './entry.ts'
+import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
 import type { BinarySource, Cluster, Paths, Signer } from '../model.ts'
 import { originsIn, type FindOrigin } from './origin.ts'
 import type { Path } from '../schema-keys.ts'
@@ -15,10 +15,11 @@ export function explain(cluster: Cluster, raw: unknown, source: string): Explain
     ...binariesOf(cluster, find),
     ...tlsOf(cluster, find),
     ...pathsOf(cluster, cluster.paths, find, isPreset ? [['paths']] : []),
-    ...serviceOf(cluster, find),
+    ...plainValues(find, 'service', cluster.service),
     ...backupOf(cluster, find),
     ...authOf(cluster, find),
     ...(cluster.state ? values(find, ['state'], { passphrase: secretText(cluster.state.passphrase) }) : []),
+    ...plainValues(find, 'inventory', cluster, []),
     ...values(find, ['ssh'], { concurrency: cluster.concurrency }),
     ...cluster.nodes.flatMap((node) => explainNode(node, find)),
   ]
@@ -54,22 +55,14 @@ function signerValues({ ca, signWith = [], for: kinds, names, timeoutMs }: Signe
 
 function tlsOf({ tls, pki, deliveries = [] }: Cluster, find: FindOrigin): Explained[] {
   const { clientCertAuth = true, ipAddresses = true, revoked = [] } = tls
-  const { mode, key, subject, sans, certificates, leafDays, caYears, clients } = tls
+  const { mode, subject, sans, leafDays, clients } = tls
   // Without certificates, the other keys have no effect.
   if (mode === 'off') return values(find, ['tls'], { mode })
   const passphrase = pki.passphrase === undefined ? {} : { passphrase: secretText(pki.passphrase) }
   return [
-    ...values(find, ['tls'], {
-      mode,
-      clientCertAuth,
-      key,
-      certificates,
-      leafDays,
-      caYears,
-      sans,
-      ipAddresses,
-      revoked,
-    }),
+    // `clientCertAuth` follows `mode`, which it refines.
+    ...plainValues(find, 'tls', tls).toSpliced(1, 0, explained(find, ['tls', 'clientCertAuth'], clientCertAuth)),
+    ...values(find, ['tls'], { sans, ipAddresses, revoked }),
     ...values(find, ['tls', 'subject'], { ...subject }),
     ...Object.entries(clients).flatMap(([name, client]) =>
       Object.entries({ ...subject, days: leafDays, ...client }).map(([word, value]) =>
@@ -109,7 +102,7 @@ function pathsOf({ binaries }: Cluster, paths: Paths, find: FindOrigin, preset: 
 
 function backupOf({ backup }: Cluster, find: FindOrigin): Explained[] {
   if (backup === undefined) return []
-  const { everyS, testS = null, journalS, keep, directory, metricsDirectory, copyWith = null, secrets } = backup
+  const { everyS, testS = null, journalS, directory, metricsDirectory, copyWith = null, secrets } = backup
   const named = Object.entries(secrets).map(([name, source]) => [name, secretText(source)])
   return [
     ...values(find, ['backup'], {
@@ -120,7 +113,7 @@ function backupOf({ backup }: Cluster, find: FindOrigin): Explained[] {
       metricsDirectory,
       copyWith,
     }),
-    ...values(find, ['backup', 'keep'], keep),
+    ...plainValues(find, 'backup', backup),
     ...values(find, ['backup', 'secrets'], Object.fromEntries(named) as Record<string, string>),
   ]
 }
@@ -130,6 +123,7 @@ function authOf({ auth }: Cluster, find: FindOrigin): Explained[] {
   return [
     ...values(find, ['auth', 'root'], { password: auth.root === undefined ? 'none' : secretText(auth.root.password) }),
     ...values(find, ['auth'], { tokenTtl: auth.tokenTtl ?? defaultTokenTtl }),
+    ...plainValues(find, 'auth', auth),
     ...Object.entries(auth.roles).flatMap(([name, role]) =>
       Object.entries(role).map(([access, all]) =>
         explained(
@@ -146,9 +140,4 @@ function authOf({ auth }: Cluster, find: FindOrigin): Explained[] {
       }),
     ),
   ]
-}
-
-function serviceOf({ service }: Cluster, find: FindOrigin): Explained[] {
-  const { name, user, group, adminGroup, gomaxprocs = null, dropIn } = service
-  return values(find, ['service'], { name, user, group, adminGroup, gomaxprocs, dropIn })
 }

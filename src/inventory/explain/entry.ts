@@ -1,6 +1,8 @@
 import type { SecretSource } from '../model.ts'
 import type { FindOrigin, Origin } from './origin.ts'
-import type { Path } from '../schema-keys.ts'
+import { isPlain, type Plain, type Sections } from '../plain-keys.ts'
+import { keysAt, type Path } from '../schema-keys.ts'
+import { isRecord } from '../schema.ts'
 
 /** A value of the resolved inventory, with its path and origin. */
 export interface Explained {
@@ -19,6 +21,22 @@ export function values(
   record: Readonly<Record<string, Explained['value']>>,
 ): Explained[] {
   return Object.entries(record).map(([key, value]) => explained(find, [...above, key], value))
+}
+
+/** Explains the plain keys of a section, in the order of the schema. `above` is the path of the section. */
+export function plainValues<S extends keyof Sections>(
+  find: FindOrigin,
+  section: S,
+  resolved: Plain<S>,
+  above: readonly string[] = [section],
+): Explained[] {
+  const leaves = (path: readonly string[], value: unknown): Explained[] =>
+    isRecord(value) || (Array.isArray(value) && value.some(isRecord))
+      ? Object.entries(value).flatMap(([key, inner]) => leaves([...path, key], inner))
+      : [explained(find, path, (value ?? null) as Explained['value'])]
+  return keysAt(above)
+    .filter((key) => isPlain(section, key))
+    .flatMap((key) => leaves([...above, key], (resolved as Record<string, unknown>)[key]))
 }
 
 /** `elsewhere`: other keys that determine the value if its own key is missing, nearest first. */

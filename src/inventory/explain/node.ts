@@ -1,4 +1,4 @@
-import { explained, secretText, values, type Explained } from './entry.ts'
+import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
 import type { Node, SshKey, SshTarget } from '../model.ts'
 import type { FindOrigin, Origin } from './origin.ts'
 import type { Path } from '../schema-keys.ts'
@@ -26,6 +26,7 @@ export function explainNode(node: Node, find: FindOrigin): Explained[] {
     explained(find, [...at, 'client', 'loopback'], node.client.loopback ?? true),
     explained(find, [...at, 'client', 'advertise'], node.client.advertise, [clientAddress, address]),
     explained(find, [...at, 'sans'], node.sans),
+    ...plainValues(find, 'node', node, at),
     ...settings,
     ...values(find, [...at, 'paths'], {
       ...node.paths,
