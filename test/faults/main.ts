@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { labs as labNumbers } from '../gate/lab.ts'
 import { commitNow, programNow } from '../gate/where-run.ts'
 import { disksMissing } from '../lab/disks.ts'
 import { cache } from '../lab/folders.ts'
@@ -31,7 +32,7 @@ process.on('exit', temporaryFolder())
 process.on('SIGINT', () => process.exit(130))
 process.on('SIGTERM', () => process.exit(143))
 
-const labs = (process.env['LAB'] ? [process.env['LAB']] : ['1', '2']).map((number) => new FaultLab(number))
+const labs = labNumbers.map((number) => new FaultLab(String(number)))
 try {
   await main()
 } catch (error) {

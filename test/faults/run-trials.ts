@@ -1,3 +1,4 @@
+import { runOnLabs } from '../gate/on-labs.ts'
 import { repeating, trialName, type Result, type Trial } from './trials.ts'
 
 export interface Outcome extends Result {
@@ -11,7 +12,7 @@ export const notRun = 'not run'
 
 export interface Running {
   labs: readonly { run(trial: Trial): Promise<Result> }[]
-  /** A trial that fails runs once more at the end, alone. */
+  /** A trial that fails runs once more, alone. */
   repeats: boolean
   /** Also prints the moments of the faults of a trial that passes. */
   isVerbose: boolean
@@ -25,21 +26,15 @@ export interface Running {
 
 /** Each lab takes the next trial as soon as it is free. Returns the outcomes in the order of the trials. */
 export async function runTrials(trials: readonly Trial[], running: Running): Promise<Outcome[]> {
-  const outcomes: Outcome[] = []
-  const left = trials.entries()
-  await Promise.all(
-    running.labs.map(async (lab) => {
-      for (const [index, trial] of left) outcomes[index] = await attempt(lab, trial, running)
-    }),
-  )
-  const [lab] = running.labs
-  if (!running.repeats || lab === undefined) return outcomes
-  for (const [index, { trial, failure }] of outcomes.entries()) {
-    if (failure === undefined || Date.now() >= running.untilMs) continue
-    const again = await attempt(lab, trial, running)
-    outcomes[index] = again.failure === undefined ? { ...again, unstable: failure } : again
-  }
-  return outcomes
+  const attempts = await runOnLabs(trials, {
+    labs: running.labs,
+    run: (trial, lab) => attempt(lab, trial, running),
+    needsRepetition: ({ failure }: Outcome) => running.repeats && failure !== undefined,
+  })
+  return attempts.map(({ first, repeated }) => {
+    if (first.failure === undefined || repeated === undefined || repeated.failure === notRun) return first
+    return repeated.failure === undefined ? { ...repeated, unstable: first.failure } : repeated
+  })
 }
 
 /** The last line is the number of passed and failed trials. */

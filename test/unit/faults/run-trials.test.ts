@@ -28,15 +28,15 @@ const trials: Trial[] = [
 ]
 const failures = { 'restart · kill': 1, 'down · kill': 2 }
 
-test('the labs share the trials, and one lab repeats each failure once at the end', async () => {
+test('the labs share the trials, and one lab repeats each failure once', async () => {
   const running = twoLabs(failures)
   const outcomes = await runTrials(trials, running)
   expect(running.ran).toEqual([
     '1: restart · kill',
     '2: down · kill',
-    '1: restart · frozen · event 3',
-    '1: restart · kill',
     '1: down · kill',
+    '1: restart · kill',
+    '1: restart · frozen · event 3',
   ])
   expect(summaryText(outcomes).split('\n')).toEqual([
     'unstable: restart · kill',
