@@ -5,10 +5,9 @@ import type { PkiStore } from '../../../src/pki/store.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { servedSerials, startTimes } from '../support/served-certificates.ts'
-import { message } from '../support/message.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
+import { expectReported, eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const dayMs = 86_400_000
@@ -39,7 +38,7 @@ test.each(['the quorum is lost', 'open connections still work'] as const)(
     const leaves = await site.run('rotate-certs')
     expect(leaves.code, leaves.stdout).not.toBe(0)
     expect(problemText(leaves)).toMatch(/expired[^]*rotate-certs --ca/)
-    message('the CA has expired', leaves)
+    expectReported('the CA has expired', leaves)
     const command = ['rotate-certs', '--ca', '--no-pause']
     if (and !== 'the quorum is lost') {
       const refused = await site.run(command)

@@ -9,10 +9,9 @@ import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { clientsOf, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
-import { message } from '../support/message.ts'
 import { loseHost } from '../support/lose-host.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { eventsOf, expectDone, stoppedMembers, summaryOf, problemText } from '../support/run-events.ts'
+import { expectReported, eventsOf, expectDone, stoppedMembers, summaryOf, problemText } from '../support/run-events.ts'
 import { storeOf } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -102,7 +101,7 @@ test('a host whose clock is earlier than its certificate is reported, and nothin
     const run = await site.run(command)
     expect(run.code, run.stdout).toBe(1)
     expect(problemText(run)).toMatch(/^node2$[^]*clock/m)
-    message('a certificate that is not valid yet', run)
+    expectReported('a certificate that is not valid yet', run)
     expect(summaryOf(run).changed).toEqual([])
   }
   expect(await footprints(hosts)).toEqual(before)

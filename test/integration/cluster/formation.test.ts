@@ -6,9 +6,8 @@ import { cutPort, healPorts, hostOutput, killHost, labReset, onHost, type NodeNa
 import { bootHost } from '../support/boot-host.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { message } from '../support/message.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { eventsOf, expectDone, problemsOf, summaryOf, problemText } from '../support/run-events.ts'
+import { expectReported, eventsOf, expectDone, problemsOf, summaryOf, problemText } from '../support/run-events.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -58,7 +57,7 @@ test('Ctrl-C while members start leaves no temporary files, and the same command
   const run = await site.run('up', { killAt: lastBeforeStart + 1, signal: 'SIGINT' })
   expect(run.code).toBe(130)
   expect(problemText(run)).toMatch(/interrupted[^]*run the same command again/)
-  message('Ctrl-C', run)
+  expectReported('Ctrl-C', run)
   await expectDone(site.run('up'))
   await expectHealthy('node1')
 })
@@ -142,7 +141,7 @@ describe('from new hosts to a cluster that survives a boot', () => {
     expect(failed.code).toBe(1)
     expect(new Set(problemsOf(failed).map(({ host }) => host))).toEqual(new Set(hosts))
     expect(problemText(failed)).toMatch(/the member did not become healthy/)
-    message('members that connect through a proxy', failed)
+    expectReported('members that connect through a proxy', failed)
     const begun = await tokens()
     site.edit({ service: {}, ...(ssh && { ssh }) })
     await expectDone(site.run('up'))

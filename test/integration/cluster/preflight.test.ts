@@ -12,9 +12,8 @@ import {
   type NodeName,
 } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
-import { message } from '../support/message.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
-import { eventsOf, problemsOf, problemText } from '../support/run-events.ts'
+import { expectReported, eventsOf, problemsOf, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
@@ -52,7 +51,7 @@ test('problems of several hosts are reported together', async () => {
     nodes: { ...site.inventory.nodes, node3: { address: labHost('node3').address, ssh: { user: 'nobody' } } },
   })
   const run = await stopped(() => site.run('up'), 3)
-  message('problems of several hosts', run)
+  expectReported('problems of several hosts', run)
   const byHost = Object.groupBy(problemsOf(run), ({ host = '' }) => host)
   expect(byHost['node1']?.map(({ message }) => message)).toEqual(['another program uses the peer port 2380'])
   expect(byHost['node2']?.map(({ message }) => message)).toContain('/var/lib/etcd is not a directory')
@@ -72,7 +71,7 @@ describe('files and programs of others', () => {
       ['node1', 'another etcd runs here, as unit my-etcd.service, and uses the client port 2379'],
     ])
     expect(problemText(run)).toMatch(/etcd-deploy adopt/)
-    message('another etcd on the host', run)
+    expectReported('another etcd on the host', run)
   })
 
   test('reports binaries and settings that already exist', async () => {
@@ -84,7 +83,7 @@ describe('files and programs of others', () => {
       ['node2', '/opt/etcd/bin/etcd already exists and was not created by etcd-deploy'],
       ['node2', '/etc/etcd/etcd.conf.yml already exists and was not created by etcd-deploy'],
     ])
-    message('existing files of another program', run)
+    expectReported('existing files of another program', run)
   })
 })
 
@@ -95,7 +94,7 @@ test('reports a data disk that is not mounted', async () => {
   const run = await stopped(() => site.run('up'), 3)
   expect(problemsOf(run)).toMatchObject([{ host: 'node3' }])
   expect(problemsOf(run)[0]?.next?.[0]).toMatch(/\/var\/lib\/etcd is in \/etc\/fstab but not mounted/)
-  message('a data disk that is not mounted', run)
+  expectReported('a data disk that is not mounted', run)
 })
 
 test('reports an unreachable host with the address that was tried', async () => {
@@ -105,7 +104,7 @@ test('reports an unreachable host with the address that was tried', async () => 
   const run = await stopped(() => site.run('up'), 3)
   expect(problemsOf(run)).toMatchObject([{ host: 'node3' }])
   expect(problemsOf(run)[0]?.tried).toContain(spareAddress(199))
-  message('a host that does not answer', run)
+  expectReported('a host that does not answer', run)
 })
 
 test('reports a blocked peer port within seconds, before anything is changed', async () => {
@@ -116,7 +115,7 @@ test('reports a blocked peer port within seconds, before anything is changed', a
   expect(problemText(run)).toMatch(/node1 cannot connect to the peer port of node2/)
   expect(problemText(run)).toMatch(/node3 cannot connect to the peer port of node2/)
   expect(problemText(run)).toMatch(/open TCP port 2380 on node2/)
-  message('a blocked peer port', run)
+  expectReported('a blocked peer port', run)
   // The message names the command that opens the port, but etcd-deploy does not change the firewall.
   expect(problemText(run)).toMatch(/iptables -I INPUT -p tcp -m multiport --dports 2379,2380 -j ACCEPT/)
   expect(await hostOutput('node2', 'iptables -S INPUT')).not.toContain('multiport')
@@ -129,7 +128,7 @@ test('a peer port that a firewall rejects, as firewalld does, does not count as 
   const site = await siteFor()
   const run = await stopped(() => site.run('up'))
   expect(problemText(run)).toMatch(/node1 cannot connect to the peer port of node2: a firewall rejects it/)
-  message('a peer port that a firewall rejects', run)
+  expectReported('a peer port that a firewall rejects', run)
 })
 
 test('reports an address that the host does not have', async () => {
@@ -138,7 +137,7 @@ test('reports an address that the host does not have', async () => {
   site.edit({ nodes: { ...site.inventory.nodes, node3: { address: spareAddress(77), ssh } } })
   const run = await stopped(() => site.run('up'))
   expect(problemText(run)).toContain(`the host does not have the address ${spareAddress(77)}`)
-  message('an address that the host does not have', run)
+  expectReported('an address that the host does not have', run)
 })
 
 test('reports a password that sudo rejects', async () => {
@@ -149,7 +148,7 @@ test('reports a password that sudo rejects', async () => {
   const refused = problemsOf(run).filter(({ message: text }) => text.endsWith('because it was refused'))
   expect(refused).toHaveLength(1)
   expect(run.stdout + run.stderr).not.toContain('not-the-password')
-  message('a wrong sudo password', run)
+  expectReported('a wrong sudo password', run)
 })
 
 test('prints a host key that known_hosts lacks, and refuses it without a terminal', async () => {
@@ -158,7 +157,7 @@ test('prints a host key that known_hosts lacks, and refuses it without a termina
   const run = await stopped(() => site.run('up'), 3)
   expect(problemText(run)).toMatch(/SHA256:/)
   expect(problemText(run)).toMatch(/--accept-new-host-keys/)
-  message('an unknown host key', run)
+  expectReported('an unknown host key', run)
 })
 
 test('a user whose sudo asks for a password can form a cluster, even if an etcd with other ports runs on the host', async () => {

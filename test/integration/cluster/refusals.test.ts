@@ -6,9 +6,8 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
 import { holdLock } from '../support/hold-lock.ts'
-import { message } from '../support/message.ts'
 import { copyFolder, newSite, type Site } from '../support/site.ts'
-import { expectDone, problemsOf, problemText } from '../support/run-events.ts'
+import { expectReported, expectDone, problemsOf, problemText } from '../support/run-events.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const spare: NodeName = 'node4'
@@ -70,7 +69,7 @@ describe('certificates', () => {
     expect(problemText(run)).toContain(ca?.fingerprint)
     expect(problemsOf(run).map(({ host }) => host)).toEqual(hosts)
     expect(existsSync(laptop.pki)).toBe(false)
-    message('no pki/ on the controller', run)
+    expectReported('no pki/ on the controller', run)
   })
 
   test('an older copy of pki/ is refused', async () => {
@@ -78,7 +77,7 @@ describe('certificates', () => {
     replacePki(laptop, olderPki)
     const run = await refused(() => laptop.run('up'))
     expect(problemText(run)).toMatch(/is an older copy/)
-    message('an older copy of pki/', run)
+    expectReported('an older copy of pki/', run)
   })
 
   test('the pki/ of another cluster is refused', async () => {
@@ -88,7 +87,7 @@ describe('certificates', () => {
     replacePki(laptop, other.pki)
     const run = await refused(() => laptop.run('up'))
     expect(problemText(run)).toMatch(/trusts another CA/)
-    message('pki/ of another cluster', run)
+    expectReported('pki/ of another cluster', run)
   })
 })
 
@@ -106,7 +105,7 @@ describe('data', () => {
     const run = await refused(() => site.run('up'))
     expect(problemText(run)).toMatch(/etcd-deploy member replace node3/)
     expect(problemsOf(run).map(({ host }) => host)).toEqual(['node3'])
-    message('a member without its data', run)
+    expectReported('a member without its data', run)
     await hostOutput('node3', 'echo "/dev/vdb /var/lib/etcd ext4 defaults 0 2" >>/etc/fstab')
     const unmounted = problemsOf(await refused(() => site.run('up')))[0]
     expect(unmounted?.next?.[0]).toMatch(/\/var\/lib\/etcd is in \/etc\/fstab but not mounted/)
@@ -118,7 +117,7 @@ describe('data', () => {
     onTestFinished(() => putBack(...hosts))
     const run = await refused(() => site.run('up'))
     expect(problemsOf(run).map(({ host }) => host)).toEqual(hosts)
-    message('a cluster without any data', run)
+    expectReported('a cluster without any data', run)
     const forget = 'mv /var/lib/etcd-deploy /var/lib/kept-state'
     const remember = 'rm -rf /var/lib/etcd-deploy; mv /var/lib/kept-state /var/lib/etcd-deploy'
     await Promise.all(hosts.map((host) => hostOutput(host, forget)))
@@ -132,11 +131,11 @@ describe('data', () => {
     const other = await siteOnSpare()
     const run = await refused(() => other.run('up'), [spare])
     expect(problemText(run)).toMatch(/\/var\/lib\/etcd holds the data of a member that etcd-deploy did not create/)
-    message('data that etcd-deploy did not create', run)
+    expectReported('data that etcd-deploy did not create', run)
     await hostOutput(spare, 'rm -rf /var/lib/etcd; mkdir /var/lib/etcd; echo photos >/var/lib/etcd/holiday.jpg')
     const photos = await refused(() => other.run('up'), [spare])
     expect(problemText(photos)).toMatch(/contains files that are not etcd's\n.*\nholiday.jpg/)
-    message('other files in the data directory', photos)
+    expectReported('other files in the data directory', photos)
   })
 
   test('a unit that etcd-deploy did not create is not touched', async () => {
@@ -144,7 +143,7 @@ describe('data', () => {
     const other = await siteOnSpare()
     const run = await refused(() => other.run('up'), [spare])
     expect(problemText(run)).toMatch(/was not created by etcd-deploy/)
-    message('an existing unit that etcd-deploy did not create', run)
+    expectReported('an existing unit that etcd-deploy did not create', run)
   })
 
   test('a host of another cluster is refused, and down of this cluster does not stop its member', async () => {
@@ -152,7 +151,7 @@ describe('data', () => {
     onTestFinished(() => other.remove())
     const run = await refused(() => other.run('up'))
     expect(problemText(run)).toMatch(/belongs to cluster test/)
-    message('a host of another cluster', run)
+    expectReported('a host of another cluster', run)
     expect(problemText(await refused(() => other.run(['down', '--yes'])))).toMatch(/belongs to cluster test/)
   })
 })
@@ -163,7 +162,7 @@ describe('edits of the inventory that need another command than up', () => {
     copy.edit({ version: '3.7.4' })
     const run = await refused(() => copy.run('up'))
     expect(problemText(run)).toMatch(/etcd 3\.6\.17 runs here, but the inventory sets 3\.7\.4/)
-    message('another version in the inventory', run)
+    expectReported('another version in the inventory', run)
   })
 
   test('another address needs change-ip, and the message has the complete command', async () => {
@@ -177,7 +176,7 @@ describe('edits of the inventory that need another command than up', () => {
     expect(problemsOf(run).flatMap(({ next = [] }) => next)).toContain(
       `etcd-deploy change-ip node3 ${moved} -i ${copy.file}`,
     )
-    message('another address in the inventory', run)
+    expectReported('another address in the inventory', run)
   })
 
   test('an additional node needs member add', async () => {
@@ -185,7 +184,7 @@ describe('edits of the inventory that need another command than up', () => {
     copy.edit({ nodes: { ...copy.inventory.nodes, [spare]: { address: labHost(spare).address } } })
     const run = await refused(() => copy.run('up'), [...hosts, spare])
     expect(problemsOf(run).map(({ next }) => next?.[0])).toEqual([`etcd-deploy member add ${spare} -i ${copy.file}`])
-    message('an additional node in the inventory', run)
+    expectReported('an additional node in the inventory', run)
   })
 
   test('a missing node needs member remove', async () => {
@@ -198,7 +197,7 @@ describe('edits of the inventory that need another command than up', () => {
       expect.stringMatching(/^add it to nodes in .*: node3: \{ address: /),
       expect.stringContaining('etcd-deploy member remove node3'),
     ])
-    message('a missing node in the inventory', run)
+    expectReported('a missing node in the inventory', run)
   })
 })
 
@@ -216,7 +215,7 @@ describe('other runs', () => {
     const run = await refused(() => site.run('up'))
     expect(problemText(run)).toMatch(/finish it: etcd-deploy rotate-certs --ca/)
     expect(problemText(run)).toMatch(/ana@laptop/)
-    message('an unfinished operation', run)
+    expectReported('an unfinished operation', run)
     await hostOutput('node2', 'rm /var/lib/etcd-deploy/etcd/operation.json')
   })
 
@@ -235,7 +234,7 @@ describe('other runs', () => {
     copy.edit({ settings: { 'heartbeat-interval': '150ms' } })
     const run = await refused(() => copy.run('up'))
     expect(problemsOf(run)).toMatchObject([{ host: 'node2', answered: `held by ${holder}` }])
-    message('another active controller', run)
+    expectReported('another active controller', run)
     // Commands that only read need no lock.
     await expectDone(site.run('up'))
   })

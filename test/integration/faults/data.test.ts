@@ -1,10 +1,9 @@
 import { beforeAll, expect, test } from 'vitest'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { footprint } from '../support/footprint.ts'
-import { message } from '../support/message.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { expectDone } from '../support/run-events.ts'
+import { expectReported, expectDone } from '../support/run-events.ts'
 
 /** There are two clusters of one member each. The first one gets the data of the second. */
 let site: Site
@@ -28,7 +27,7 @@ test('up reports data of another cluster and does not touch it; the member start
   const run = await site.run('up')
   expect(run.code, run.stdout).toBe(3)
   expect(await footprint('node1')).toBe(before)
-  message('data of another cluster', run)
+  expectReported('data of another cluster', run)
   const back = 'systemctl stop etcd; rm -rf /var/lib/etcd/member; mv /var/lib/etcd.kept /var/lib/etcd/member'
   await hostOutput('node1', back)
   await expectRepaired(site)

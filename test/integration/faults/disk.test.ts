@@ -2,11 +2,9 @@ import { beforeAll, expect, test } from 'vitest'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
-import type { Fault } from '../support/faults.ts'
-import { message } from '../support/message.ts'
 import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { eventsOf, problemsOf } from '../support/run-events.ts'
+import { expectReported, eventsOf, problemsOf } from '../support/run-events.ts'
 
 /** The tests follow one host from its first `up` to a member with data. */
 let site: Site
@@ -26,7 +24,7 @@ test('up reports a data disk that is too small before it changes anything', asyn
   await hostOutput('node1', 'mount -o remount,size=600m /var/lib/etcd')
 })
 
-test.each<[Fault, string]>([
+test.each<[string, string]>([
   ['a full disk for the binaries', 'mount -t tmpfs -o size=20m tmpfs /opt'],
   ['a read-only file system for the binaries', 'mount --bind /opt /opt && mount -o remount,bind,ro /opt'],
 ])('%s: up leaves no file and starts no member', async (fault, mount) => {
@@ -80,9 +78,9 @@ test('up reports why the member of a full disk exited, and the member keeps all 
   expect(await hostOutput('node1', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
 })
 
-async function failed(fault: Fault, code = 1): Promise<Run> {
+async function failed(fault: string, code = 1): Promise<Run> {
   const run = await site.run('up')
   expect(run.code, run.stdout).toBe(code)
-  message(fault, run)
+  expectReported(fault, run)
   return run
 }

@@ -4,11 +4,10 @@ import { hostOutput, killHost, labReset, onHost, pauseHost, unpauseHost, type No
 import { startEtcdDeploy } from '../kill/started.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { footprints } from '../support/footprint.ts'
-import { message } from '../support/message.ts'
 import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { storeOf } from '../support/store.ts'
-import { eventsOf, problemsOf, problemText } from '../support/run-events.ts'
+import { expectReported, eventsOf, problemsOf, problemText } from '../support/run-events.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -31,7 +30,7 @@ describe('in a new cluster', () => {
     const [warning] = eventsOf(run, 'warning')
     expect(warning?.host).toBe('node2')
     expect(warning?.message).toMatch(/its clock is at least 2[34] h \d+ min (behind|ahead of) that of node1, node3/)
-    message(fault, run)
+    expectReported(fault, run)
     const { certificate } = (await storeOf(site)).leaf('node1', 'peer') ?? {}
     const slowest = Date.parse((await hostOutput(slow, 'date -Is')).trim())
     expect(certificate?.notBefore.getTime()).toBeLessThan(slowest)
@@ -49,7 +48,7 @@ describe('in a new cluster', () => {
     await killHost('node3')
     const run = await running
     expect(run.code, run.stdout).toBe(1)
-    message('a host that loses power while it receives the binaries', run)
+    expectReported('a host that loses power while it receives the binaries', run)
     await bootHost('node3')
     expect(await temporaryOn('node3')).not.toBe('')
     expect(await hostOutput('node3', `rm ${slow}; ls /opt/etcd/bin`)).toBe('')
@@ -62,7 +61,7 @@ describe('in a new cluster', () => {
     const run = await running
     expect(run.code, run.stdout).toBe(1)
     expect(problemText(run)).toMatch(/^node3\n/m)
-    message('a host that loses power while its member starts', run)
+    expectReported('a host that loses power while its member starts', run)
     await bootHost('node3')
     await expectRepaired(site)
   })
@@ -85,7 +84,7 @@ describe('in a running cluster', () => {
     await killHost('node3')
     onTestFinished(() => bootHost('node3'))
     const run = await expectUnchanged()
-    message('a host that is switched off', run)
+    expectReported('a host that is switched off', run)
     await bootHost('node3')
     await untilHealthy(async () => (await onHost('node3', 'etcdctl endpoint health --cluster')).code === 0)
   })
@@ -95,7 +94,7 @@ describe('in a running cluster', () => {
     onTestFinished(() => unpauseHost('node3').catch(() => {}))
     const run = await expectUnchanged()
     expect(run.seconds).toBeLessThan(30)
-    message('a frozen host', run)
+    expectReported('a frozen host', run)
     await unpauseHost('node3')
     await expectAll()
   })
@@ -114,7 +113,7 @@ describe('in a running cluster', () => {
     expect(problemsOf(run)).toMatchObject([{ host: frozen, message: expect.stringContaining('was lost') }])
     expect(await footprints(others)).toEqual(before)
     expect(await hostOutput(others[0] ?? 'node1', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
-    message('a host that freezes while its member restarts', run)
+    expectReported('a host that freezes while its member restarts', run)
     await unpauseHost(frozen)
     await expectAll()
   })

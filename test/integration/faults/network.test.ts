@@ -7,10 +7,9 @@ import { startEtcdDeploy } from '../kill/started.ts'
 import { leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { startTimes } from '../support/served-certificates.ts'
-import { message } from '../support/message.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { expectDone, problemsOf } from '../support/run-events.ts'
+import { expectReported, expectDone, problemsOf } from '../support/run-events.ts'
 
 /** Both tests mostly wait, so they run at the same time, on different hosts. */
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -34,7 +33,7 @@ test.concurrent(
     const run = await running
     expect(run.code, run.stdout).toBe(1)
     expect(problemsOf(run)).toMatchObject([{ host: 'node5', message: expect.stringContaining('was lost') }])
-    message('SSH is cut while the member starts', run)
+    expectReported('SSH is cut while the member starts', run)
     await hostOutput('node4', 'etcdctl endpoint health --cluster')
     await hostOutput('node4', 'etcdctl put kept through-it-all')
     const started = await startTimes(others)
@@ -74,7 +73,7 @@ test.concurrent(
     const run = await other.run('up')
     expect(run.code, run.stdout).toBe(3)
     expect(problemsOf(run)[0]?.answered).toMatch(/held by .*, etcd-deploy up, since 20/)
-    message('the lock of a controller without network', run)
+    expectReported('the lock of a controller without network', run)
     for (const host of hosts) await expect.poll(() => lockIsFree(host), { timeout: 60_000, interval: 1000 }).toBe(true)
     expect(performance.now() - sinceMs).toBeLessThan(60_000)
     await hostOutput(first, 'pkill -CONT -x etcd')
@@ -83,7 +82,7 @@ test.concurrent(
     const gone = await one.ended
     expect(gone.code, gone.output).toBe(1)
     expect(problemsOf(gone)[0]?.message).toMatch(/was lost/)
-    message('a controller without network', gone)
+    expectReported('a controller without network', gone)
     // After 70 s its script would roll the member back.
     await sleep(Math.max(0, 75_000 - (performance.now() - sinceMs)))
     await restoreController(hosts)

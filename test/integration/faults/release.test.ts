@@ -5,11 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { arm64, release, serve, sha256 } from '../../unit/binaries/fakes.ts'
 import { labReset } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
-import type { Fault } from '../support/faults.ts'
-import { message } from '../support/message.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { eventsOf } from '../support/run-events.ts'
+import { expectReported, eventsOf } from '../support/run-events.ts'
 
 /** `up` never installs an invalid release on a host, and creates no CA before it has a valid one. */
 let site: Site
@@ -25,7 +23,7 @@ beforeAll(async () => {
 
 afterAll(() => site.remove())
 
-async function expectRefused(fault: Fault, binaries: { file: string } | { mirror: string }): Promise<void> {
+async function expectRefused(fault: string, binaries: { file: string } | { mirror: string }): Promise<void> {
   site.edit({ binaries })
   const before = await footprints(['node1'])
   const cache = join(site.folder, 'cache')
@@ -34,7 +32,7 @@ async function expectRefused(fault: Fault, binaries: { file: string } | { mirror
   expect(eventsOf(run, 'change-begin')).toEqual([])
   expect(await footprints(['node1'])).toEqual(before)
   expect(existsSync(site.pki)).toBe(false)
-  message(fault, run)
+  expectReported(fault, run)
 }
 
 describe('a local tarball', () => {
@@ -46,7 +44,7 @@ describe('a local tarball', () => {
     return flipped
   }
 
-  test.each<[Fault, (bytes: Buffer) => Buffer]>([
+  test.each<[string, (bytes: Buffer) => Buffer]>([
     ['a corrupt tarball', corrupt],
     ['a truncated tarball', (bytes) => bytes.subarray(0, bytes.length / 2)],
     ['a tarball for another architecture', () => release('3.6.17', arm64)],
@@ -61,7 +59,7 @@ describe('a tarball from a mirror', () => {
   const sums = (of: string, bytes = whole.bytes): string => `${sha256(bytes)}  ${of}\n`
   const page = '<!DOCTYPE html><title>Sign in to the network</title>'
 
-  test.each<[Fault, Record<string, () => Buffer | string>]>([
+  test.each<[string, Record<string, () => Buffer | string>]>([
     ['no SHA256SUMS', { [name]: () => whole.bytes }],
     [
       'SHA256SUMS without the file',

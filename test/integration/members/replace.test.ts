@@ -4,8 +4,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { clientsAt } from '../support/cluster.ts'
-import { message } from '../support/message.ts'
-import { eventsOf, eventText, expectDone, problemText } from '../support/run-events.ts'
+import { expectReported, eventsOf, eventText, expectDone, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 import { expectIntact, listedMembers, nodesOf } from './members.ts'
@@ -34,7 +33,7 @@ test('a member without data does not start as a new one when its host boots, and
     expect(run.code, eventText(run)).toBe(3)
     expect(problemText(run)).toMatch(/etcd-deploy member replace node2/)
   }
-  message('a restart of a member without data', restart)
+  expectReported('a restart of a member without data', restart)
   expect(await hostOutput('node2', 'ls -A /var/lib/etcd')).toBe('')
 })
 
@@ -74,7 +73,7 @@ test('if two of three hosts lost their data, no command forms a second cluster, 
   const up = await site.run('up')
   expect(up.code, eventText(up)).toBe(3)
   expect(eventsOf(up, 'change-begin')).toEqual([])
-  message('two of three hosts are new', up)
+  expectReported('two of three hosts are new', up)
   const other = await newSite({ nodes: hosts })
   onTestFinished(() => other.remove())
   other.edit({ nodes: { ...nodesOf('node1', 'node2'), node3: { address: labHost('node4').address } } })

@@ -27,6 +27,16 @@ export function problemsOf(run: Pick<Run, 'events'>): ErrorJson[] {
   return errors.flatMap((error) => error.problems ?? [error])
 }
 
+/** Expects that the run reports the fault, as a warning or as errors that name a next step and are no bugs. */
+export function expectReported(fault: string, run: Pick<Run, 'events'>): void {
+  const problems = problemsOf(run)
+  expect([...problems, ...eventsOf(run, 'warning')], fault).not.toEqual([])
+  for (const { message, next = [], stack } of problems) {
+    expect(stack, `a bug: ${message}`).toBeUndefined()
+    expect(next, `${fault}: ${message}`).not.toEqual([])
+  }
+}
+
 /** Returns the texts of all problems, for `toMatch`. */
 export function problemText(run: Pick<Run, 'events'>): string {
   return problemsOf(run)

@@ -20,13 +20,13 @@ const allowed = [
   'src/features/certificates/certs/entry.ts: `former`',
 ]
 
-/** Without the history of messages in CHANGELOG.md, and without messages.md, which is generated from the messages in src/. */
+/** Without the history of messages in CHANGELOG.md. */
 const files = execFileSync('git', ['ls-files', '*.md', 'src', 'playbooks', 'inventory.example.ts'], {
   encoding: 'utf8',
 })
   .trim()
   .split('\n')
-  .filter((file) => /\.(md|ts|sh)$/.test(file) && file !== 'CHANGELOG.md' && file !== 'test/messages.md')
+  .filter((file) => /\.(md|ts|sh)$/.test(file) && file !== 'CHANGELOG.md')
 
 test.each(patterns)('messages, comments and pages do not use %s: %s', (pattern) => {
   // Not as a part of a name such as `former-names.ts`, `by_now` or 'former'
