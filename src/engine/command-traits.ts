@@ -18,6 +18,8 @@ export interface CommandTraits {
   warnsOfInventory?: true
   /** Its only purpose is to apply the local inventory, or to show what that would change. */
   inventory?: 'applies' | 'previews'
+  /** It writes files of the user, so their diffs are shown without `--verbose` too. */
+  showsDiffs?: true
   /** Its arguments may hold secrets, so the history keeps only these options. */
   recordsOnly?: RegExp
   /**
