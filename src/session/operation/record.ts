@@ -1,5 +1,3 @@
-import { hostname } from 'node:os'
-
 import type { Intent } from '../../engine/intent.ts'
 import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
 import { layoutOf } from '../../etcd/layout.ts'
@@ -7,7 +5,7 @@ import type { NodeName, SshTarget } from '../../inventory/model.ts'
 import type { LocalCluster } from '../load-cluster.ts'
 import type { Session } from '../session.ts'
 import { movesRecorded, reachedAt } from './recorded-places.ts'
-import { ownUser } from '../../base/own-user.ts'
+import { administratorAtHost } from '../../base/own-user.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 
 export interface PauseOptions {
@@ -21,7 +19,7 @@ export function beginOperation(
   operation: Pick<OperationRecord, 'name' | 'args' | 'finish'>,
   suspended?: OperationRecord,
 ): OperationRecord {
-  const controller = `${ownUser().username}@${hostname()}`
+  const controller = administratorAtHost()
   return { ...operation, since: new Date().toISOString(), controller, told: [], ...(suspended && { suspended }) }
 }
 
