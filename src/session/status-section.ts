@@ -29,7 +29,7 @@ export interface StatusSection<Json = object, Found = unknown> {
   /** Returns further certificates for the metric of their expiry. */
   expiries?(json: Json): Expiry[]
   /** Returns what the column CERTS counts, besides the members, in the table of several clusters. */
-  certsColumn?(json: Json): { daysLeft: number[]; isDue: boolean }
+  certsColumn?(json: Json): { notAfter: string[]; isDue: boolean }
 }
 
 /** What `status` itself has read. */

@@ -24,6 +24,26 @@ export function ageText(seconds: number): string {
   return hours < 48 ? countText(hours, 'hour') : countText(Math.floor(hours / 24), 'day')
 }
 
+/** Formats a time for a table, rounded down to one unit: `45s`, `12m`, `5h`, `3d`. */
+export function shortTimeText(seconds: number): string {
+  if (seconds < 60) return `${Math.floor(seconds)}s`
+  if (seconds < 3600) return `${Math.floor(seconds / 60)}m`
+  return seconds < 2 * 86_400 ? `${Math.floor(seconds / 3600)}h` : `${Math.floor(seconds / 86_400)}d`
+}
+
+/** Formats the time until the first of these certificates expires, for a table. All times are in RFC 3339. */
+export function validityText(notAfter: readonly string[], now: string): string {
+  const leftMs = Math.min(...notAfter.map((time) => Date.parse(time))) - Date.parse(now)
+  return leftMs < 0 ? 'expired' : shortTimeText(leftMs / 1000)
+}
+
+/** Completes a sentence about a certificate. Within a day of its end, the date alone would say too little. */
+export function expiryText(daysLeft: number, notAfter: string): string {
+  const end = daysLeft === 0 || daysLeft === -1 ? `${notAfter.slice(0, 19)}Z` : notAfter.slice(0, 10)
+  if (daysLeft < 0) return `has expired (${end})`
+  return `expires in ${daysLeft === 0 ? 'less than a day' : countText(daysLeft, 'day')} (${end})`
+}
+
 /** Formats the duration of something that is still running, in whole seconds. */
 export function secondsText(durationMs: number): string {
   return durationMs < 9950 ? `${Math.round(durationMs / 1000)} s` : durationText(durationMs)

@@ -13,7 +13,7 @@ import type { Certificate } from '../../pki/certificate.ts'
 import type { StatusFacts, StatusSection, StatusWarning } from '../../session/status-section.ts'
 import type { Colors } from '../../ui/colors.ts'
 import { markedLine } from '../../ui/marked-line.ts'
-import { countText } from '../../ui/units.ts'
+import { expiryText } from '../../ui/units.ts'
 
 export interface CertificateDue {
   host: string
@@ -36,7 +36,7 @@ export const certificatesSection: StatusSection<Json> = {
   needsAttention: ({ certificatesDue }) => certificatesDue.length > 0,
   lines: dueLines,
   expiries: ({ certificatesDue }) => certificatesDue,
-  certsColumn: ({ certificatesDue }) => ({ daysLeft: [], isDue: certificatesDue.length > 0 }),
+  certsColumn: ({ certificatesDue }) => ({ notAfter: [], isDue: certificatesDue.length > 0 }),
 }
 
 /** Lists certificates that expire soon: those that members present, and the admin and CA certificates on the hosts. */
@@ -89,11 +89,11 @@ function rejectedWarnings({ rejected = [] }: StatusFacts): StatusWarning[] {
 
 function dueLines({ certificatesDue }: Json, colors: Colors): string[] {
   return certificatesDue.map(({ host, use, notAfter, daysLeft }) => {
-    const when = daysLeft < 0 ? colors.red('has expired') : `expires in ${countText(daysLeft, 'day')}`
+    const when = expiryText(daysLeft, notAfter)
     const whose = use === 'CA' || use === 'admin' ? null : host
     const subject = use === 'CA' ? 'the CA' : `${whose === null ? 'the ' : 'its '}${use} certificate`
     const next = use === 'CA' ? suggest`rotate-certs --ca` : suggest`rotate-certs`
-    return `${markedLine('!', whose, subject, colors)} ${when} (${notAfter.slice(0, 10)}): ${next}`
+    return `${markedLine('!', whose, subject, colors)} ${daysLeft < 0 ? colors.red(when) : when}: ${next}`
   })
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { amountText, bytesText, durationText, secondsText } from '../../../src/ui/units.ts'
+import { amountText, bytesText, durationText, secondsText, expiryText, validityText } from '../../../src/ui/units.ts'
 
 test.each([
   [0, '0 bytes'],
@@ -34,4 +34,13 @@ test('an amount shows its unit only once if both numbers have the same', () => {
   expect(amountText(12.3 * 2 ** 20, 61 * 2 ** 20)).toBe('12.3 of 61.0 MiB')
   expect(amountText(900, 61 * 2 ** 20)).toBe('900 bytes of 61.0 MiB')
   expect(amountText(900 * 2 ** 10, undefined)).toBe('900 KiB')
+})
+
+test.each([
+  ['2030-01-10T12:00:00Z', 9, '9d', 'expires in 9 days (2030-01-10)'],
+  ['2030-01-01T05:30:00Z', 0, '5h', 'expires in less than a day (2030-01-01T05:30:00Z)'],
+  ['2029-12-31T23:59:57Z', -1, 'expired', 'has expired (2029-12-31T23:59:57Z)'],
+])('a certificate that ends at %s has neither 0 nor -1 days left', (notAfter, daysLeft, cell, sentence) => {
+  expect(validityText(['2031-01-01T00:00:00Z', notAfter], '2030-01-01T00:00:00Z')).toBe(cell)
+  expect(expiryText(daysLeft, notAfter)).toBe(sentence)
 })

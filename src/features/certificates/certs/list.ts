@@ -97,7 +97,8 @@ function row(entry: CertificateEntry, due: boolean, { now, colors }: Shown): Cel
   const certificate = entry.inPki ?? entry.seen[0]?.certificate
   if (certificate === undefined) return [titleOf(entry), entry.state]
   const { subject, key, notBefore, notAfter, serial, dnsNames, ipAddresses } = certificate
-  const left = String(daysLeft(certificate, now))
+  const days = daysLeft(certificate, now)
+  const left = days < 0 ? 'expired' : days === 0 ? '<1' : String(days)
   return [
     titleOf(entry),
     entry.state,

@@ -21,11 +21,11 @@ export async function deliverAtPause(
   if (store === undefined) return false
   const { isComplete: isDelivered } = await afterRun(session, options, 'nothing')
   const dropped = aborting ? store.next : from
-  const isImported = store.authorities.some(
+  const isForeign = store.authorities.some(
     ({ generation, imported, isSigner, kinds }) =>
       generation === dropped && (imported ?? (isSigner && kinds?.includes('client'))),
   )
-  const reasons = reasonsToPause(cluster, { clients: usableClients(store), isImported, isDelivered })
+  const reasons = reasonsToPause(cluster, { clients: usableClients(store), isForeign, isDelivered })
   const message =
     reasons.length === 0
       ? 'no pause is needed: every client has its new files and was reloaded'
@@ -37,15 +37,15 @@ export async function deliverAtPause(
 interface KnownClients {
   /** All clients with a certificate in `pki/` that is not revoked. */
   clients: readonly string[]
-  /** Members will stop trusting a CA that another tool has created. */
-  isImported: boolean
+  /** Members will stop trusting an imported CA or that of a signer. */
+  isForeign: boolean
   isDelivered: boolean
 }
 
 /** The next stage locks out every client that has missed this one, so a client that may exist is a reason too. */
 export function reasonsToPause(
   { tls, deliveries = [] }: Cluster,
-  { clients, isImported, isDelivered }: KnownClients,
+  { clients, isForeign, isDelivered }: KnownClients,
 ): string[] {
   const byHand = clients.flatMap((name) => {
     const delivery = deliveries.find(({ client }) => client === name)
@@ -56,6 +56,6 @@ export function reasonsToPause(
     ...(isDelivered ? [] : ['a delivery has failed']),
     ...byHand,
     ...(tls.mode === 'server' ? ["with tls.mode 'server', clients without a certificate are unknown"] : []),
-    ...(isImported ? ['clients may have certificates of the imported CA that are not in pki/'] : []),
+    ...(isForeign ? ['the outgoing CA may have signed client certificates that are not in pki/'] : []),
   ]
 }

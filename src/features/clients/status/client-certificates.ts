@@ -8,7 +8,7 @@ import type { PkiStore } from '../../../pki/store.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
-import { countText } from '../../../ui/units.ts'
+import { expiryText } from '../../../ui/units.ts'
 
 /** The certificate of a client without `deliver`. Its machines are unknown, so this is the last one that the user got from `pki/`. */
 export interface ClientCertificateStatus {
@@ -70,9 +70,8 @@ function clientLines({ clientCertificates: all = [] }: Json, colors: Colors): st
   return all
     .filter(({ due }) => due)
     .flatMap(({ client, notAfter, daysLeft: days, next }) => {
-      const when = days < 0 ? 'has expired' : `expires in ${countText(days, 'day')}`
       return [
-        markedLine('!', null, `the client certificate of ${client} ${when} (${notAfter.slice(0, 10)})`, colors),
+        markedLine('!', null, `the client certificate of ${client} ${expiryText(days, notAfter)}`, colors),
         `    write the next one, and copy it to the client: ${next}`,
         `    if the client is gone: ${suggest`certs revoke ${client}`}`,
       ]

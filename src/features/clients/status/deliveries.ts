@@ -3,7 +3,7 @@ import { followsLifetime } from '../../../observe/follows-lifetime.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
-import { countText } from '../../../ui/units.ts'
+import { expiryText } from '../../../ui/units.ts'
 import { hasDeliveries } from '../delivery/has-deliveries.ts'
 
 export interface DeliveryStatus {
@@ -53,7 +53,7 @@ export const deliveriesSection: StatusSection<Json, FoundDelivery[] | undefined>
   ],
   expiries: ({ deliveries = [] }) => deliveries.map((each) => ({ ...each, use: `client ${each.client}` })),
   certsColumn: ({ deliveries = [] }) => ({
-    daysLeft: deliveries.flatMap(({ daysLeft }) => daysLeft ?? []),
+    notAfter: deliveries.flatMap(({ notAfter }) => notAfter ?? []),
     isDue: deliveries.some(({ due }) => due),
   }),
 }
@@ -62,8 +62,8 @@ function deliveryLines({ deliveries = [], operation }: Json & { operation: objec
   return deliveries.flatMap(({ client, host, notSeen, notAfter, daysLeft, due, differs }) => {
     const subject = `the client certificate of ${client}`
     if (notSeen !== null) return [markedLine('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
-    const when = (daysLeft ?? 0) < 0 ? 'has expired' : `expires in ${countText(daysLeft ?? 0, 'day')}`
-    const expiry = `${subject} ${when} (${notAfter?.slice(0, 10)}): ${suggest`rotate-certs --if-expiring 30d`}`
+    const when = expiryText(daysLeft ?? 0, notAfter ?? '')
+    const expiry = `${subject} ${when}: ${suggest`rotate-certs --if-expiring 30d`}`
     const deliver = operation === null ? [`    to deliver it: ${suggest`up`}`] : []
     return [
       ...(due ? [markedLine('!', host, expiry, colors)] : []),

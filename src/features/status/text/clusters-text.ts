@@ -6,7 +6,7 @@ import { headline } from './status-headline.ts'
 import type { Shown } from './status-table.ts'
 import { table, type Cell, type Column } from '../../../ui/table.ts'
 import { cleanLine } from '../../../ui/text.ts'
-import { bytesText, countText } from '../../../ui/units.ts'
+import { bytesText, countText, validityText } from '../../../ui/units.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
 
 /** The result of `status` for one of several inventories. */
@@ -59,10 +59,10 @@ function databaseText(members: ClusterStatus['members']): string {
 function certificatesCell(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): Cell {
   const others = sections.flatMap((section) => section.certsColumn?.(status) ?? [])
   const all = [...status.members.flatMap(({ certificates }) => certificates), ...others]
-  const days = all.flatMap(({ daysLeft }) => daysLeft ?? [])
-  if (days.length === 0) return none
+  const ends = all.flatMap(({ notAfter }) => notAfter ?? [])
+  if (ends.length === 0) return none
   return {
-    text: `${Math.min(...days)}d`,
+    text: validityText(ends, status.time),
     style: others.some(({ isDue }) => isDue) ? colors.yellow : (plain) => plain,
   }
 }

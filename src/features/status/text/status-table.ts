@@ -2,20 +2,20 @@ import type { ClusterStatus, Health, MemberStatus } from '../model.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { table, type Cell, type Column } from '../../../ui/table.ts'
 import { cleanLine, widthOf } from '../../../ui/text.ts'
-import { bytesText } from '../../../ui/units.ts'
+import { bytesText, shortTimeText, validityText } from '../../../ui/units.ts'
 
 interface MemberColumn extends Column {
-  cell(member: MemberStatus, colors: Colors): Cell
+  cell(member: MemberStatus, colors: Colors, now: string): Cell
 }
 
 /**
  * Shows a row for each member. On narrow terminals the IDs are below the table, and on very narrow ones the members are listed as records.
  */
-export function statusTable({ members }: ClusterStatus, { colors, columns }: Shown): string {
+export function statusTable({ members, time }: ClusterStatus, { colors, columns }: Shown): string {
   const render = (chosen: readonly MemberColumn[], maxWidth: number): string => {
     const rows = members.map((member) =>
       chosen
-        .map(({ cell }) => cell(member, colors))
+        .map(({ cell }) => cell(member, colors, time))
         .map((cell) => (cell === none && member.health === 'unreachable' ? '?' : cell)),
     )
     return table(chosen, rows, { colors, maxWidth })
@@ -45,7 +45,7 @@ const allColumns: readonly MemberColumn[] = [
   { title: 'QUOTA', align: 'right', cell: ({ db }, colors) => quotaCell(db, colors) },
   { title: 'LAG', align: 'right', cell: ({ raft }) => (raft === null || raft.lag === null ? none : String(raft.lag)) },
   { title: 'LINKS', align: 'right', cell: linksCell },
-  { title: 'UP', align: 'right', cell: ({ upSeconds }) => (upSeconds === null ? none : upText(upSeconds)) },
+  { title: 'UP', align: 'right', cell: ({ upSeconds }) => (upSeconds === null ? none : shortTimeText(upSeconds)) },
   { title: 'CERTS', align: 'right', cell: certificatesCell },
 ]
 
@@ -82,24 +82,21 @@ function linksCell(member: MemberStatus, colors: Colors): Cell {
   return { text: `${up}/${links.length}`, style: up === links.length ? (plain) => plain : colors.red }
 }
 
-/** Shows the days until the first certificate expires. */
-function certificatesCell(member: MemberStatus, colors: Colors): Cell {
+/** Shows the time until the first certificate expires. */
+function certificatesCell(member: MemberStatus, colors: Colors, now: string): Cell {
   const { certificates } = member
   if (certificates.length === 0) return none
   const served = certificates.filter(({ seen }) => seen === 'served')
   if (served.length === 0) return runs(member) ? 'not seen' : none
   const least = Math.min(...served.map(({ daysLeft }) => daysLeft ?? 0))
   const isDue = served.some(({ due }) => due)
-  return { text: `${least}d`, style: least < 0 ? colors.red : isDue ? colors.yellow : (plain) => plain }
+  const text = validityText(
+    served.map(({ notAfter }) => notAfter ?? now),
+    now,
+  )
+  return { text, style: least < 0 ? colors.red : isDue ? colors.yellow : (plain) => plain }
 }
 
 function runs({ health }: MemberStatus): boolean {
   return health === 'healthy' || health === 'alarm' || health === 'unhealthy'
-}
-
-/** Rounds to one unit: `45s`, `12m`, `5h`, `3d`. */
-function upText(seconds: number): string {
-  if (seconds < 60) return `${seconds}s`
-  if (seconds < 3600) return `${Math.floor(seconds / 60)}m`
-  return seconds < 2 * 86_400 ? `${Math.floor(seconds / 3600)}h` : `${Math.floor(seconds / 86_400)}d`
 }

@@ -5,7 +5,7 @@ import { hashesText } from '../../../observe/integrity/hashes-text.ts'
 import { headline } from './status-headline.ts'
 import { statusTable, type Shown } from './status-table.ts'
 import { adviceLines, cleanLine } from '../../../ui/text.ts'
-import { bytesText, countText } from '../../../ui/units.ts'
+import { bytesText, countText, expiryText } from '../../../ui/units.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
 import { claimCaution, claimRemoval } from '../../../preflight/unfinished.ts'
@@ -173,13 +173,13 @@ function notSeenLines({ members, drift }: ClusterStatus, colors: Colors): string
       links === null && linksNotSeen !== null ? [{ what: 'peer links', why: linksNotSeen, name }] : [],
     ),
     ...running.flatMap(({ name, certificates }) =>
-      certificates.flatMap(({ use, seen, notServed, daysLeft }) =>
+      certificates.flatMap(({ use, seen, notServed, daysLeft, notAfter }) =>
         seen === 'served'
           ? []
           : [
               {
                 what: `served ${use} certificate`,
-                why: `${notServed ?? ''}${daysLeft === null ? '' : `; on disk: ${countText(daysLeft, 'day')} left`}`,
+                why: `${notServed ?? ''}${daysLeft === null ? '' : `; the one on disk ${expiryText(daysLeft, notAfter ?? '')}`}`,
                 name,
               },
             ],

@@ -9,10 +9,10 @@ test.each<[string, object, string[]]>([
   ['mutual', {}, []],
   ['mutual', { isDelivered: false }, ['a delivery has failed']],
   ['mutual', { clients: ['app', 'job', 'issued'] }, ['job has no reloadWith', 'issued has no deliver']],
-  ['mutual', { isImported: true }, ['imported CA']],
+  ['mutual', { isForeign: true }, ['outgoing CA']],
   ['server', {}, ['clients without a certificate']],
 ])('with tls.mode %s and %j, the reasons to pause are %j', (mode, facts, reasons) => {
-  const known = { clients: ['app'], isImported: false, isDelivered: true, ...facts }
+  const known = { clients: ['app'], isForeign: false, isDelivered: true, ...facts }
   expect(reasonsToPause(resolved(minimal({ tls: { mode, clients } })), known)).toEqual(
     reasons.map((text) => expect.stringContaining(text)),
   )
