@@ -34,7 +34,7 @@ export function authList(options: CommonOptions): Promise<ExitCode> {
     const drift =
       auth === undefined
         ? { differences: [], notChecked: [] }
-        : driftOf(await compareWithoutAsking(auth, found, await session.state.openPki()))
+        : driftOf(await compareWithoutAsking(cluster, auth, found, await session.state.openPki()))
     const json: AuthJson = {
       v: 1,
       type: 'auth',

@@ -1,9 +1,11 @@
 import { combineErrors, DeployError, exitCode } from '../../base/errors.ts'
 import type { Wave } from '../../engine/plan.ts'
+import { root } from '../../inventory/auth-names.ts'
 import type { Auth } from '../../inventory/model.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import type { InsideEtcd } from '../../session/inside-etcd.ts'
 import { namedInventory, type ChangeOptions } from '../../session/options.ts'
+import { askForOldPassword, oldRootRefusal } from '../../session/login/old-password.ts'
 import type { Session } from '../../session/session.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
 import { declaredClients, warnOfLockedOut } from './switch/locked-out.ts'
@@ -11,7 +13,7 @@ import { tokenAdditions } from './tokens/token-key.ts'
 import { warnOfOldTokens } from './tokens/warnings.ts'
 import { applyUsers } from './users/apply.ts'
 import { changesOf } from './users/changes.ts'
-import { compare, nothingFound, refuseUnusable, type Comparison } from './users/compare.ts'
+import { askingReader, compare, nothingFound, previewReader, refuseUnusable, type Comparison } from './users/compare.ts'
 import { turnOn, type Difference } from './users/differences.ts'
 import { isTyped } from './users/passwords.ts'
 import { memberForAuth, readAuthOn } from './users/read.ts'
@@ -27,7 +29,10 @@ export function usersInUp(auth: Auth): InsideEtcd {
     async check(session) {
       const store = await session.state.openPki()
       if (store?.formed === undefined)
-        refuseUnusable((await compare(auth, nothingFound, store, session.reveal)).unusable)
+        refuseUnusable((await compare(auth, nothingFound, store, askingReader(session))).unusable)
+      // The stages may need the password of root already.
+      const refusal = await oldRootRefusal(session)
+      if (refusal !== undefined) await askForOldPassword(session, root, refusal)
     },
     plan: (session, options, observed) => plan(auth, session, options, observed),
     apply: (session, options, observed) => apply(auth, session, options, observed),
@@ -49,7 +54,7 @@ async function plan(
     return []
   }
   const found = exists ? await readAuthOn(session, node) : nothingFound
-  const comparison = await compare(auth, found, store, session.reveal)
+  const comparison = await compare(auth, found, store, previewReader(cluster, session.reveal))
   const turnsOn = !found.isOn && (!exists || isNewCluster(store, observed))
   warnOfPasswords(session, comparison.unusable)
   if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(cluster), found)
@@ -65,7 +70,7 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   if (node === undefined) return session.emit({ type: 'warning', message: notChecked })
   const store = await session.state.openPki()
   const isNew = isNewCluster(store, observed)
-  const comparison = await compare(auth, await readAuthOn(session, node), store, session.reveal)
+  const comparison = await compare(auth, await readAuthOn(session, node), store, askingReader(session))
   const { found, unusable } = comparison
   const turnsOn = isNew && !found.isOn
   // Without the password of root, etcd-deploy may lock itself out.
@@ -130,7 +135,8 @@ function withConsent(difference: Difference): Difference {
 function warnOfPasswords({ emit }: Session, unusable: Comparison['unusable']): void {
   for (const { user, error, isNeeded } of unusable) {
     const message = isNeeded ? `up cannot set the password of ${user}` : `the password of ${user} is not checked`
-    emit({ type: 'warning', code: 'password-not-checked', message: `${message}: ${error.message}`, next: error.next })
+    const code = error.code === 'password-replaced' ? error.code : 'password-not-checked'
+    emit({ type: 'warning', code, message: `${message}: ${error.message}`, next: error.next })
   }
 }
 

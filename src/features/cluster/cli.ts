@@ -1,7 +1,14 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { basic, changing, withFile, withHostOptions, sharedState } from '../../session/command-options.ts'
+import {
+  allowOldPassword,
+  basic,
+  changing,
+  withFile,
+  withHostOptions,
+  sharedState,
+} from '../../session/command-options.ts'
 import { declareCommand } from '../../session/declare-command.ts'
 
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
@@ -42,6 +49,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   changing(up, ['up', 'up inventory.ts', 'up --yes --json'])
     .description('create the cluster, or change it to match the inventory')
     .argument('[inventory]', 'inventory file')
+    .option('--allow-old-password', allowOldPassword)
     .action(async (file, options) => end(await (await import('./up.ts')).up(withFile(options, file))))
 
   const plan = declareCommand(root, 'plan', {

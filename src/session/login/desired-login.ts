@@ -1,17 +1,12 @@
 import type { DesiredState } from '../../desired/state.ts'
-import type { Emit } from '../../engine/events.ts'
 import { withOtherPassword } from '../../observe/login.ts'
 import type { ObservedState } from '../../observe/state.ts'
-import { desiredPassword } from './desired-password.ts'
-import type { PasswordSources } from './passwords.ts'
+import { desiredPassword, type LoginSources } from './desired-password.ts'
 
 export type DesiredLogin = (observed: ObservedState) => Promise<Pick<DesiredState, 'rootPassword' | 'throwawayRoot'>>
 
 /** The part of the desired state for a cluster that needs the password of root. Only a restore may replace an unknown password. */
-export function desiredLogin(
-  sources: PasswordSources & { emit: Emit },
-  { isRestore }: { isRestore: boolean },
-): DesiredLogin {
+export function desiredLogin(sources: LoginSources, { isRestore }: { isRestore: boolean }): DesiredLogin {
   const passwordOf = desiredPassword(sources)
   return async (observed) => {
     const rootPassword = await passwordOf(observed)

@@ -1,10 +1,10 @@
 import { DeployError, refusedError } from '../../../base/errors.ts'
-import type { Auth, Node } from '../../../inventory/model.ts'
+import type { Auth, Cluster, Node } from '../../../inventory/model.ts'
 import type { ObserveContext } from '../../../observe/hosts.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { secretReader } from '../../../session/secrets.ts'
-import { compare, type Comparison } from '../users/compare.ts'
+import { compare, nothingFound, previewReader, type Comparison } from '../users/compare.ts'
 import { memberForAuth, readAuthOn, type FoundAuth } from '../users/read.ts'
 
 /** The comparison, or the reason why there is none. */
@@ -27,9 +27,24 @@ export async function readForStatus(
 }
 
 /** A command that only reads asks for no password. */
-export function compareWithoutAsking(auth: Auth, found: FoundAuth, store: PkiStore | undefined): Promise<Comparison> {
+export function compareWithoutAsking(
+  cluster: Cluster,
+  auth: Auth,
+  found: FoundAuth,
+  store: PkiStore | undefined,
+): Promise<Comparison> {
   const secret = (): Promise<never> => Promise.reject(refusedError({ message: 'only plan and up ask for it' }))
-  return compare(auth, found, store, secretReader({ secret }))
+  return compare(auth, found, store, previewReader(cluster, secretReader({ secret })))
+}
+
+/** The passwords of this controller that were replaced since. Needs no host, and asks nothing. */
+export async function replacedPasswords(
+  cluster: Cluster,
+  store: PkiStore | undefined,
+): Promise<{ user: string; error: DeployError }[]> {
+  if (cluster.auth === undefined) return []
+  const { unusable } = await compareWithoutAsking(cluster, cluster.auth, nothingFound, store)
+  return unusable.filter(({ error }) => error.code === 'password-replaced')
 }
 
 /** A reading takes one process and one raft entry for each user and role, which is too much for every refresh of `--watch`. */
@@ -43,7 +58,7 @@ async function read(
   store: PkiStore | undefined,
 ): Promise<AuthReading> {
   try {
-    return await compareWithoutAsking(auth, await readAuthOn(context, node), store)
+    return await compareWithoutAsking(context.cluster, auth, await readAuthOn(context, node), store)
   } catch (error) {
     if (context.signal.aborted || !(error instanceof DeployError)) throw error
     return { why: error.answered ?? error.message }

@@ -25,7 +25,7 @@ import { forgetNewCluster } from '../new-cluster.ts'
 import { keyOf, managesTokens } from '../tokens/token-key.ts'
 import { warnOfMixedTokens } from '../tokens/warnings.ts'
 import { applyUsers } from '../users/apply.ts'
-import { compare, refuseUnusable, type Comparison } from '../users/compare.ts'
+import { askingReader, compare, refuseUnusable, type Comparison } from '../users/compare.ts'
 import { differencesOf } from '../users/differences.ts'
 import { isTyped, type Password, type Passwords } from '../users/passwords.ts'
 import { needMemberForAuth, readAuthOn } from '../users/read.ts'
@@ -44,7 +44,7 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     const { cluster, emit } = session
     await refuseEarly(session, observed, { recorded: await session.state.record.read() })
     const found = await readAuthOn(session, needMemberForAuth(cluster, observed))
-    const comparison = await compare(auth, found, store, session.reveal)
+    const comparison = await compare(auth, found, store, askingReader(session))
     refuseUnusable(comparison.unusable)
     const peerProblems = checkPeerIsolation(cluster, store)
     refuse(session, peerProblems)

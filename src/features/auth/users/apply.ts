@@ -16,7 +16,7 @@ import { etcdctl } from '../../../steps/wrappers.ts'
 import { warnOfOldTokens } from '../tokens/warnings.ts'
 import { changesOf } from './changes.ts'
 import { differencesOf, turnOn, type Difference } from './differences.ts'
-import { recordPasswords, type Passwords } from './passwords.ts'
+import { recordingPasswords, type Passwords } from './passwords.ts'
 import { parseAuth, readScript, type FoundAuth } from './read.ts'
 
 export interface Wishes {
@@ -76,10 +76,6 @@ export async function applyDifferences(
     const differences = decide(before)
     if (differences.length === 0) return []
     const store = await session.state.openPki()
-    const passwords = passwordsAfter(differences)
-    const unknown = [...passwords].flatMap(([user, each]) => (each === 'none' ? [] : [[user, 'unknown'] as const]))
-    if (store !== undefined) await recordPasswords(store, before.clusterId, new Map(unknown))
-
     session.changed.add(node.name)
     const signal = AbortSignal.any([session.signal, locks.lost])
     // An interrupted run must have reported these, because the next one finds the passwords set.
@@ -88,11 +84,11 @@ export async function applyDifferences(
       differences.filter(({ kind }) => kind === 'password'),
     )
     const changes = changesOf(cluster, node, differences, before, (checked) => onNewPasswords(before, [checked]))
-    const { readings, failures } = await apply({ ...context, signal }, changes, 1)
-    if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
-
-    const found = foundIn(node, readings)
-    if (store !== undefined) await recordPasswords(store, found.clusterId, passwords)
+    const found = await recordingPasswords(store, before.clusterId, passwordsAfter(differences), async () => {
+      const { readings, failures } = await apply({ ...context, signal }, changes, 1)
+      if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
+      return foundIn(node, readings)
+    })
     refuseRemaining(node, decide(found))
     return differences
   } finally {

@@ -1,15 +1,17 @@
 import { combineErrors, DeployError } from '../../../base/errors.ts'
-import type { Auth, RevealSecret } from '../../../inventory/model.ts'
+import type { Auth, Cluster, RevealSecret } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
+import { askForOldPassword } from '../../../session/login/old-password.ts'
+import type { Session } from '../../../session/session.ts'
 import { differencesOf, type Difference } from './differences.ts'
-import { comparePasswords, recordedHashes, type Passwords } from './passwords.ts'
+import { comparePasswords, type PasswordReader, type Passwords } from './passwords.ts'
 import type { FoundAuth } from './read.ts'
 
 export interface Comparison {
   found: FoundAuth
   passwords: Passwords
   differences: Difference[]
-  /** The users whose passwords are missing or invalid. `isNeeded`: the inventory cannot be applied without it. */
+  /** The users whose passwords are missing, invalid or replaced. `isNeeded`: the inventory cannot be applied without it. */
   unusable: { user: string; error: DeployError; isNeeded: boolean }[]
 }
 
@@ -20,15 +22,25 @@ export async function compare(
   auth: Auth,
   found: FoundAuth,
   store: PkiStore | undefined,
-  reveal: RevealSecret,
+  reader: PasswordReader,
 ): Promise<Comparison> {
-  const passwords = await comparePasswords(auth, recordedHashes(store, found.clusterId), reveal)
+  const passwords = await comparePasswords(auth, store, found.clusterId, reader)
   const unusable = [...passwords].flatMap(([user, password]) =>
     'error' in password
-      ? [{ user, error: password.error, isNeeded: password.kind === 'invalid' || !found.users.has(user) }]
+      ? [{ user, error: password.error, isNeeded: password.kind !== 'missing' || !found.users.has(user) }]
       : [],
   )
   return { found, passwords, differences: differencesOf(auth, found, passwords), unusable }
+}
+
+/** For a command that sets passwords. */
+export function askingReader(session: Session): PasswordReader {
+  return { reveal: session.reveal, allowsOld: (user, refusal) => askForOldPassword(session, user, refusal) }
+}
+
+/** For a command that shows what `up` would do without a consent. */
+export function previewReader({ state }: Cluster, reveal: RevealSecret): PasswordReader {
+  return { reveal, allowsOld: () => state === undefined }
 }
 
 export function refuseUnusable(unusable: Comparison['unusable']): void {

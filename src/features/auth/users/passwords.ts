@@ -1,19 +1,19 @@
-import { randomBytes, scrypt } from 'node:crypto'
-
 import { DeployError, exitCode, usageError } from '../../../base/errors.ts'
 import type { Secret } from '../../../base/secret.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import { secretText } from '../../../inventory/explain/entry.ts'
 import type { Auth, AuthUser, RevealSecret, SecretSource } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
+import { replacedError } from '../../../session/login/old-password.ts'
+import { addToHistory, isHashOf, replacementOf } from '../../../session/login/password-history.ts'
 import { storedState } from '../stored.ts'
 
 /** How the password in the inventory compares with the one that was set last. */
 export type Password =
   /** `unrecorded`: `pki/` has no hash of it, as after a restore or an adoption. */
   | { kind: 'same' | 'changed' | 'unrecorded'; secret: Secret }
-  /** `missing`: it is not at hand. `invalid`: etcd cannot use it. */
-  | { kind: 'missing' | 'invalid'; error: DeployError }
+  /** `missing`: it is not at hand. `invalid`: etcd cannot use it. `replaced`: another one was set after it. */
+  | { kind: 'missing' | 'invalid' | 'replaced'; error: DeployError }
   /** `removed`: etcd-deploy has set one, and the inventory has none any more. */
   | { kind: 'none' | 'keep' | 'removed' }
 
@@ -29,11 +29,19 @@ export function isTyped(auth: Auth, user: string): boolean {
   return typeof source === 'object' && source.from === 'prompt'
 }
 
+export interface PasswordReader {
+  reveal: RevealSecret
+  /** Decides whether a replaced password counts like a new one. */
+  allowsOld(user: string, refusal: DeployError): boolean | Promise<boolean>
+}
+
 export async function comparePasswords(
   auth: Auth,
-  hashes: ReadonlyMap<string, string>,
-  reveal: RevealSecret,
+  store: PkiStore | undefined,
+  clusterId: string,
+  { reveal, allowsOld }: PasswordReader,
 ): Promise<Passwords> {
+  const hashes = recordedHashes(store, clusterId)
   const compare = async (user: string, source: AuthUser['password']): Promise<Password> => {
     const hash = hashes.get(user)
     if (source === 'keep') return { kind: 'keep' }
@@ -45,8 +53,11 @@ export async function comparePasswords(
     if (secret instanceof DeployError) return { kind: 'missing', error: secret }
     const error = invalidPassword(user, source, secret.reveal())
     if (error !== undefined) return { kind: 'invalid', error }
-    if (hash === undefined || hash === '') return { kind: 'unrecorded', secret }
-    return { kind: (await hashOf(secret, hash.split(':')[1])) === hash ? 'same' : 'changed', secret }
+    if (hash && (await isHashOf(secret, hash))) return { kind: 'same', secret }
+    const replacement = await replacementOf(store, user, secret)
+    const refusal = replacement && replacedError(replacement, source)
+    if (refusal !== undefined && !(await allowsOld(user, refusal))) return { kind: 'replaced', error: refusal }
+    return { kind: hash ? 'changed' : 'unrecorded', secret }
   }
   const all = usersWithRoot(auth).map(async ([user, { password }]) => [user, await compare(user, password)] as const)
   return new Map(await Promise.all(all))
@@ -59,22 +70,30 @@ export function recordedHashes(store: PkiStore | undefined, clusterId: string): 
   return new Map(all.map(({ user, hash }) => [user, hash]))
 }
 
-/** Records the password that each of these users has now. `unknown`: it is about to change. */
-export async function recordPasswords(
-  store: PkiStore,
+/** Records the passwords that `change` gives these users. If it is interrupted, their hashes stay empty. */
+export async function recordingPasswords<T>(
+  store: PkiStore | undefined,
   clusterId: string,
-  now: ReadonlyMap<string, Secret | 'unknown' | 'none'>,
-): Promise<void> {
-  if (now.size === 0) return
-  const hashes = recordedHashes(store, clusterId)
-  await Promise.all(
-    [...now].map(async ([user, password]) => {
-      if (password === 'none') hashes.delete(user)
-      else hashes.set(user, password === 'unknown' ? '' : await hashOf(password))
-    }),
-  )
-  const passwords = [...hashes].map(([user, hash]) => ({ user, hash }))
-  await storedState.write(store, { ...storedState.read(store), clusterId, passwords })
+  after: ReadonlyMap<string, Secret | 'none'>,
+  change: () => Promise<T>,
+): Promise<T> {
+  if (store === undefined || after.size === 0) return change()
+  const before = storedState.read(store)?.passwords ?? []
+  const [during, final] = [recordedHashes(store, clusterId), recordedHashes(store, clusterId)]
+  for (const [user, password] of after) {
+    final.delete(user)
+    if (password === 'none') continue
+    during.set(user, '')
+    final.set(user, await addToHistory(store, user, password, before.find((each) => each.user === user)?.hash))
+  }
+  const record = (hashes: ReadonlyMap<string, string>): Promise<void> => {
+    const passwords = [...hashes].map(([user, hash]) => ({ user, hash }))
+    return storedState.write(store, { ...storedState.read(store), clusterId, passwords })
+  }
+  await record(during)
+  const result = await change()
+  await record(final)
+  return result
 }
 
 function invalidPassword(user: string, source: SecretSource, password: string): DeployError | undefined {
@@ -89,12 +108,4 @@ function invalidPassword(user: string, source: SecretSource, password: string): 
   if (Buffer.byteLength(password) > 72)
     return invalid('is longer than the 72 bytes that etcd accepts', 'choose a shorter password')
   return undefined
-}
-
-function hashOf(password: Secret, salt = randomBytes(16).toString('hex')): Promise<string> {
-  return new Promise((resolve, reject) => {
-    scrypt(password.reveal(), salt, 32, (error, hash) =>
-      error === null ? resolve(`scrypt:${salt}:${hash.toString('hex')}`) : reject(error),
-    )
-  })
 }

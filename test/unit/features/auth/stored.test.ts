@@ -6,7 +6,7 @@ import { usageError } from '../../../../src/base/errors.ts'
 import { Secret } from '../../../../src/base/secret.ts'
 import { isNewCluster, noteNewCluster } from '../../../../src/features/auth/new-cluster.ts'
 import { makeTokenKey, tokenAdditions } from '../../../../src/features/auth/tokens/token-key.ts'
-import { comparePasswords, recordedHashes, recordPasswords } from '../../../../src/features/auth/users/passwords.ts'
+import { comparePasswords, recordedHashes, recordingPasswords } from '../../../../src/features/auth/users/passwords.ts'
 import type { ObservedState } from '../../../../src/observe/state.ts'
 import type { PkiStore } from '../../../../src/pki/store.ts'
 import type { Preparing } from '../../../../src/session/inside-etcd.ts'
@@ -19,22 +19,46 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(store.folder, { recursive: true }))
 
-async function kindOf(password: string | undefined, clusterId = '1'): Promise<string | undefined> {
+const set = (password: string | undefined, clusterId = '1', change = async () => {}): Promise<void> =>
+  recordingPasswords(store, clusterId, new Map([['u', password ? new Secret(password) : 'none']]), change)
+const killed = (): Promise<void> => Promise.reject(new Error('killed'))
+
+async function kindOf(password: string | undefined, clusterId = '1', isAllowed = false): Promise<string | undefined> {
   const auth = authOf({ users: { u: { roles: [], password: { env: 'X' } } } })
   const reveal = async () => (password === undefined ? Promise.reject(usageError('not set')) : new Secret(password))
-  return (await comparePasswords(auth, recordedHashes(store, clusterId), reveal)).get('u')?.kind
+  return (await comparePasswords(auth, store, clusterId, { reveal, allowsOld: () => isAllowed })).get('u')?.kind
 }
 
 test('a password is compared with its salted hash, which counts only for the same cluster', async () => {
   const secret = new Secret('Pa55word')
-  await recordPasswords(store, '1', new Map(['u', 'v'].map((user) => [user, secret])))
+  await recordingPasswords(store, '1', new Map(['u', 'v'].map((user) => [user, secret])), async () => {})
   const kinds = [kindOf('Pa55word'), kindOf('other'), kindOf('Pa55word', '2'), kindOf(undefined)]
   expect(await Promise.all(kinds)).toEqual(['same', 'changed', 'unrecorded', 'missing'])
   expect(new Set(recordedHashes(store, '1').values()).size).toBe(2)
   const path = join(store.folder, 'auth/state.json')
   expect([readFileSync(path, 'utf8').includes('Pa55word'), statSync(path).mode & 0o777]).toEqual([false, 0o600])
-  await recordPasswords(store, '1', new Map([['u', 'unknown']]))
+  await expect(set('Pa55word', '1', killed)).rejects.toThrow('killed')
   expect(await kindOf('Pa55word')).toBe('unrecorded')
+})
+
+test('every earlier password is recognised, also in a restored cluster, until it is set again', async () => {
+  for (const password of ['one', 'two', 'three']) await set(password)
+  const kinds = [kindOf('one'), kindOf('two', '2'), kindOf('three', '2'), kindOf('four'), kindOf('one', '1', true)]
+  expect(await Promise.all(kinds)).toEqual(['replaced', 'replaced', 'unrecorded', 'changed', 'changed'])
+  await set('one')
+  expect([await kindOf('one', '2'), await kindOf('three')]).toEqual(['unrecorded', 'replaced'])
+})
+
+test('an interrupted change counts, and so does the password that an older release has set', async () => {
+  await set('one')
+  rmSync(join(store.folder, 'auth/password-history.json'))
+  await expect(set('two', '1', killed)).rejects.toThrow('killed')
+  expect([await kindOf('one'), await kindOf('two')]).toEqual(['replaced', 'unrecorded'])
+})
+
+test('a deleted user can come back with its last password, but not with an earlier one', async () => {
+  for (const password of ['one', 'two', undefined]) await set(password)
+  expect([await kindOf('one'), await kindOf('two')]).toEqual(['replaced', 'unrecorded'])
 })
 
 test.each(['', ' a', 'a\nb', 'a\0', 'ü'.repeat(37)])('the password %j is invalid', async (password) => {
