@@ -1,4 +1,5 @@
 import { refusedError, usageError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Auth } from '../../inventory/model.ts'
 import { observeHosts } from '../../observe/hosts.ts'
 import { hostsOf } from '../../observe/new-nodes.ts'
@@ -38,7 +39,7 @@ export async function openMembers(whole: Session): Promise<Members> {
   if (store !== undefined && token !== undefined) return { session, observed, auth, store, token }
   // The checks of every run know best why there is no cluster, or no pki/.
   await refuseMismatch(session, observed)
-  throw refusedError({ message: `${pki.dir} has no record of the cluster ${name}`, next: 'run: etcd-deploy up' })
+  throw refusedError({ message: `${pki.dir} has no record of the cluster ${name}`, next: `run: ${suggest`up`}` })
 }
 
 /** Whether a member does not run with the settings in `pki/` and in the inventory yet, as after an interrupted run. */

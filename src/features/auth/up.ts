@@ -1,10 +1,11 @@
 import { combineErrors, DeployError, exitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Wave } from '../../engine/plan.ts'
 import { root } from '../../inventory/auth-names.ts'
 import type { Auth } from '../../inventory/model.ts'
 import type { ObservedState } from '../../observe/state.ts'
 import type { InsideEtcd } from '../../session/inside-etcd.ts'
-import { namedInventory, type ChangeOptions } from '../../session/options.ts'
+import type { ChangeOptions } from '../../session/options.ts'
 import { askForOldPassword, oldRootRefusal } from '../../session/login/old-password.ts'
 import type { Session } from '../../session/session.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
@@ -34,17 +35,12 @@ export function usersInUp(auth: Auth): InsideEtcd {
       const refusal = await oldRootRefusal(session)
       if (refusal !== undefined) await askForOldPassword(session, root, refusal)
     },
-    plan: (session, options, observed) => plan(auth, session, options, observed),
+    plan: (session, _, observed) => plan(auth, session, observed),
     apply: (session, options, observed) => apply(auth, session, options, observed),
   }
 }
 
-async function plan(
-  auth: Auth,
-  session: Session,
-  options: ChangeOptions,
-  observed: ObservedState,
-): Promise<Wave<unknown>[]> {
+async function plan(auth: Auth, session: Session, observed: ObservedState): Promise<Wave<unknown>[]> {
   const { cluster, emit } = session
   const store = await session.state.openPki()
   const exists = clusterToken(store, observed) !== undefined
@@ -58,9 +54,9 @@ async function plan(
   const turnsOn = !found.isOn && (!exists || isNewCluster(store, observed))
   warnOfPasswords(session, comparison.unusable)
   if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(cluster), found)
-  else warnOfOff(session, options)
+  else warnOfOff(session)
   const changed = comparison.differences.filter(({ kind }) => kind === 'password')
-  warnOfOldTokens(session, options, { observed, found }, changed)
+  warnOfOldTokens(session, { observed, found }, changed)
   const differences = [...comparison.differences.map(withConsent), ...(turnsOn ? [turnOn] : [])]
   return differences.length === 0 ? [] : [changesOf(cluster, node, differences, found)]
 }
@@ -80,9 +76,9 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
     await applyUsers(session, options, node, { auth, passwords: comparison.passwords, allowed, turnsOn, observed })
   if (isNew) await forgetNewCluster(store)
   if (turnsOn)
-    session.emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })
+    session.emit({ type: 'note', message: `authentication is on; to see who may do what: ${suggest`auth list`}` })
   if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(session.cluster), found)
-  else warnOfOff(session, options)
+  else warnOfOff(session)
   warnOfPasswords(
     session,
     unusable.filter(({ isNeeded }) => !isNeeded),
@@ -140,11 +136,11 @@ function warnOfPasswords({ emit }: Session, unusable: Comparison['unusable']): v
   }
 }
 
-function warnOfOff({ emit }: Session, options: ChangeOptions): void {
+function warnOfOff({ emit }: Session): void {
   emit({
     type: 'warning',
     code: 'auth-off',
     message: 'authentication is off, so every client may read and change all keys; up does not turn it on',
-    next: [`turn it on: etcd-deploy auth enable${namedInventory(options)}`],
+    next: [`turn it on: ${suggest`auth enable`}`],
   })
 }

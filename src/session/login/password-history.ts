@@ -49,6 +49,15 @@ export async function addToHistory(store: PkiFolder, user: string, password: Sec
   return hash
 }
 
+export const passwordHistoryPath = 'pki/auth/password-history.json'
+
+/** Joins the files of several branches of `pki/`, so that keeping one branch forgets no replacement. */
+export function mergePasswordHistories(files: readonly Buffer[]): Buffer {
+  const all = files.flatMap((file) => schema.parse(JSON.parse(file.toString())))
+  const distinct = new Map(all.map((each) => [`${each.hash} ${each.at}`, each]))
+  return Buffer.from(JSON.stringify([...distinct.values()].toSorted((a, b) => a.at.localeCompare(b.at))))
+}
+
 export async function isHashOf(password: Secret, hash: string): Promise<boolean> {
   return (await hashOf(password, saltOf(hash))) === hash
 }

@@ -11,7 +11,7 @@ import { refuseUnwritable } from '../../pki/writable.ts'
 export type PkiFolder = Pick<PkiStore, 'folder'>
 
 /** One file in `pki/CLUSTER/auth`. A rename replaces it, so it is always complete. */
-interface StoredFile<T> {
+export interface StoredFile<T> {
   read(store: PkiFolder | undefined): T | undefined
   write(store: PkiFolder, value: T): Promise<void>
 }

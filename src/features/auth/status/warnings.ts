@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { logsInByCertificate } from '../../../etcd/login/layout.ts'
 import { atLeast, compareVersions } from '../../../etcd/releases/versions.ts'
@@ -9,15 +10,19 @@ import { guessableTokens, tokenKinds } from '../tokens/kinds.ts'
 import type { FoundAuth } from '../users/read.ts'
 
 export function authWarnings(facts: StatusFacts, { isOn, users }: FoundAuth): StatusWarning[] {
-  return isOn ? [...bypassWarnings(facts), ...memberLoginWarnings(facts, users), ...tokenWarnings(facts)] : [offWarning]
+  return isOn
+    ? [...bypassWarnings(facts), ...memberLoginWarnings(facts, users), ...tokenWarnings(facts)]
+    : [offWarning()]
 }
 
-const offWarning: StatusWarning = {
-  code: 'auth-off',
-  host: undefined,
-  message: 'the inventory has auth, but authentication is off: every client may read and change all keys',
-  next: ['turn it on: etcd-deploy auth enable'],
-  needsAttention: true,
+function offWarning(): StatusWarning {
+  return {
+    code: 'auth-off',
+    host: undefined,
+    message: 'the inventory has auth, but authentication is off: every client may read and change all keys',
+    next: [`turn it on: ${suggest`auth enable`}`],
+    needsAttention: true,
+  }
 }
 
 function bypassWarnings({ observed }: StatusFacts): StatusWarning[] {
@@ -49,7 +54,7 @@ function memberLoginWarnings({ cluster, observed }: StatusFacts, users: FoundAut
       code: 'member-is-user',
       host,
       message: `every client can act as the user ${cn} at the JSON gateway, because the member's certificate has this common name`,
-      next: ['rename the user; or, if another tool has issued the certificate, replace it: etcd-deploy rotate-certs'],
+      next: [`rename the user; or, if another tool has issued the certificate, replace it: ${suggest`rotate-certs`}`],
       needsAttention: true,
     }
   })
@@ -64,7 +69,7 @@ export function mixedTokenWarnings({ observed }: StatusFacts): StatusWarning[] {
       code: 'guessable-tokens',
       host: simple.join(', '),
       message: `the members differ in their login tokens: with authentication on, these ${guessableTokens}`,
-      next: ['restart the remaining members: etcd-deploy up'],
+      next: [`restart the remaining members: ${suggest`up`}`],
       needsAttention: true,
     },
   ]
@@ -83,7 +88,7 @@ function tokenWarnings(facts: StatusFacts): StatusWarning[] {
       host: undefined,
       message: "logins with a password do not survive a restart of a member, because it uses etcd's simple tokens",
       next: [
-        `${isOwn ? 'remove auth-token from settings, then ' : ''}change to signed tokens: etcd-deploy auth enable`,
+        `${isOwn ? 'remove auth-token from settings, then ' : ''}change to signed tokens: ${suggest`auth enable`}`,
       ],
     },
   ]

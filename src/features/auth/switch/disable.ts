@@ -1,7 +1,8 @@
 import { exitCode, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { observeMembers } from '../../../session/found/observe-members.ts'
-import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
 import { withSession } from '../../../session/session.ts'
 import { forgetNewCluster } from '../new-cluster.ts'
 import { applyDifferences } from '../users/apply.ts'
@@ -23,8 +24,7 @@ export function authDisable(options: ChangeOptions): Promise<ExitCode> {
     if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
     await forgetNewCluster(await session.state.openPki())
     await applyDifferences(session, node, ({ isOn }) => (isOn ? [turnOff] : []))
-    const again =
-      cluster.auth === undefined ? 'etcdctl auth enable' : `etcd-deploy auth enable${namedInventory(options)}`
+    const again = cluster.auth === undefined ? 'etcdctl auth enable' : suggest`auth enable`
     emit({ type: 'note', message: `authentication is off; users and roles stay. To turn it on again: ${again}` })
     return exitCode.done
   })

@@ -1,4 +1,5 @@
 import { DeployError, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { logsInByCertificate } from '../../../etcd/login/layout.ts'
@@ -10,7 +11,7 @@ import { reached } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { afterRun, checkAfterRun, type AfterRunOptions } from '../../../session/after-run.ts'
 import { confirmRestarts, notConfirmed } from '../../../session/confirm.ts'
-import { namedInventory, type ChangeOptions } from '../../../session/options.ts'
+import type { ChangeOptions } from '../../../session/options.ts'
 import { refuseEarly } from '../../../session/preflight-run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import {
@@ -60,15 +61,15 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     await preparePeerIsolation(session, options)
     const after = await restartWithKey(members, options, needsKey ? 'new key' : 'same key')
     // A client must have its certificate without a common name before the gateway asks for a login.
-    await afterRun(session, options, 'all', `etcd-deploy auth enable${namedInventory(options)}`)
+    await afterRun(session, options, 'all', suggest`auth enable`)
     const passwords = found.isOn ? toBeTried(auth, comparison.passwords) : comparison.passwords
     const allowed = differencesOf(auth, found, passwords).filter(({ kind }) => kind !== 'deletion')
     const wishes = { auth, passwords, allowed, turnsOn: true, observed: after }
     await applyUsers(session, options, needMemberForAuth(cluster, after), wishes)
     await forgetNewCluster(store)
-    await proveLogins(session, options)
+    await proveLogins(session)
     if (cluster.tls.mode !== 'off' && peerProblems.length === 0) await provePeerIsolation(session)
-    emit({ type: 'note', message: 'authentication is on; to see who may do what: etcd-deploy auth list' })
+    emit({ type: 'note', message: `authentication is on; to see who may do what: ${suggest`auth list`}` })
     return exitCode.done
   })
 }
@@ -104,7 +105,7 @@ async function confirmSwitch(
     emit({
       type: 'warning',
       message: `etcd has users that the inventory does not name, and they keep their roles: ${others.join(', ')}`,
-      next: ['add them to auth.users, or delete them with: etcd-deploy up'],
+      next: [`add them to auth.users, or delete them with: ${suggest`up`}`],
     })
   emit({ type: 'note', message: connectionsText(await connectedClients(session)) })
   const question = `${restarts ? 'The members restart one at a time. Then' : 'Afterwards'} etcd refuses every client without a login. Turn authentication on?`
@@ -123,11 +124,11 @@ function refuseOtherAdmin({ cluster }: Session, store: PkiStore): void {
   if (!logsInByCertificate(cluster) || cn === root) return
   throw refusedError({
     message: `etcd-deploy would lock itself out: the certificate of etcdctl on the hosts does not have the common name root`,
-    next: 'issue a new one first: etcd-deploy rotate-certs',
+    next: `issue a new one first: ${suggest`rotate-certs`}`,
   })
 }
 
-async function proveLogins(session: Session, options: EnableOptions): Promise<void> {
+async function proveLogins(session: Session): Promise<void> {
   const observed = await observeHosts(session)
   const failing = session.cluster.nodes.filter(({ name }) => !isHealthy(reached(observed, name)))
   if (failing.length === 0) return
@@ -136,6 +137,6 @@ async function proveLogins(session: Session, options: EnableOptions): Promise<vo
     host: failing.map(({ name }) => name).join(', '),
     tried: 'read a key as root',
     answered: reached(observed, failing[0]?.name ?? '')?.etcd?.trouble,
-    next: ['see why: etcd-deploy status', `to go back: etcd-deploy auth disable${namedInventory(options)}`],
+    next: [`see why: ${suggest`status`}`, `to go back: ${suggest`auth disable`}`],
   })
 }

@@ -1,6 +1,7 @@
 import { createHash, generateKeyPairSync } from 'node:crypto'
 
 import { refusedError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { bytesContent } from '../../../desired/file.ts'
 import type { Additions } from '../../../desired/additions.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
@@ -93,7 +94,7 @@ function refuseUnknownKey(cluster: Cluster, store: PkiStore | undefined, observe
     tried: 'compare the key of each member with pki/',
     next: [
       'use the copy of pki/ from which auth enable or auth rotate-key was run last',
-      'if that is lost, replace the key: etcd-deploy auth rotate-key',
+      `if that is lost, replace the key: ${suggest`auth rotate-key`}`,
     ],
   })
 }

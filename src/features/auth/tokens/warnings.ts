@@ -1,7 +1,7 @@
+import { suggest } from '../../../base/suggest.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 import type { Difference } from '../users/differences.ts'
 import type { FoundAuth } from '../users/read.ts'
@@ -23,7 +23,6 @@ export function warnOfMixedTokens({ cluster, emit }: Session, observed: Observed
 /** etcd checks the revision of a JWT for keys, but not for administration. So a token with the role root outlives its password. */
 export function warnOfOldTokens(
   { cluster, emit }: Session,
-  options: CommonOptions,
   { observed, found }: { observed: ObservedState; found: FoundAuth },
   changes: readonly Difference[],
 ): void {
@@ -36,12 +35,12 @@ export function warnOfOldTokens(
     type: 'warning',
     code: 'tokens-outlive-password',
     message: `a new password does not end the earlier logins of ${users.join(', ')}: until their tokens expire, they can still change users and roles`,
-    next: [`to end them after the change, ${howToReplaceKey(cluster, options)}`],
+    next: [`to end them after the change, ${howToReplaceKey(cluster)}`],
   })
 }
 
-function howToReplaceKey(cluster: Cluster, options: CommonOptions): string {
+function howToReplaceKey(cluster: Cluster): string {
   return managesTokens(cluster)
-    ? `run: etcd-deploy auth rotate-key${namedInventory(options)}`
-    : `replace the keys of auth-token on all hosts, then run: etcd-deploy restart${namedInventory(options)}`
+    ? `run: ${suggest`auth rotate-key`}`
+    : `replace the keys of auth-token on all hosts, then run: ${suggest`restart`}`
 }

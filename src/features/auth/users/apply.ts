@@ -1,5 +1,6 @@
 import { combineErrors, DeployError } from '../../../base/errors.ts'
 import type { Secret } from '../../../base/secret.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { apply } from '../../../engine/apply.ts'
 import { takeLocks } from '../../../engine/locks.ts'
 import type { HostReading, Probe } from '../../../engine/playbook.ts'
@@ -34,7 +35,7 @@ export async function applyUsers(session: Session, options: ChangeOptions, node:
     session,
     node,
     (found) => wanted(found, wishes),
-    (found, changes) => warnOfOldTokens(session, options, { observed: wishes.observed, found }, changes),
+    (found, changes) => warnOfOldTokens(session, { observed: wishes.observed, found }, changes),
   )
   const changedRoot = applied.some((each) => 'user' in each && each.user === root && each.kind !== 'new-user')
   // The hosts keep the password that etcd accepts.
@@ -120,6 +121,6 @@ function refuseRemaining({ name }: Node, differences: readonly Difference[]): vo
     host: name,
     tried: 'read the users and roles again',
     answered: remaining.map(({ what, why }) => `${what} (${why})`).join('\n'),
-    next: 'another program may change them too; compare with: etcd-deploy auth list',
+    next: `another program may change them too; compare with: ${suggest`auth list`}`,
   })
 }

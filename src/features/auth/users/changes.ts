@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 
 import { shellFile } from '../../../base/shell-file.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { bytesContent } from '../../../desired/file.ts'
 import type { Change } from '../../../engine/playbook.ts'
 import { scriptFailure } from '../../../engine/script-failure.ts'
@@ -42,8 +43,8 @@ export function changesOf(
         ...scriptFailure(host, what, { code, stderr: stderr.trim().split('\n').at(-1) ?? '' }),
         next:
           code === rootTakesNoPassword
-            ? 'if root was created with --no-password, it must be created again: etcd-deploy auth disable, then etcd-deploy auth enable'
-            : 'check the cluster with etcd-deploy status, then run the same command again to resume',
+            ? `if root was created with --no-password, it must be created again: ${suggest`auth disable`}, then ${suggest`auth enable`}`
+            : `check the cluster with ${suggest`status`}, then run the same command again to resume`,
       }),
     }
   })

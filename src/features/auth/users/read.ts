@@ -2,6 +2,7 @@ import { z } from 'zod'
 
 import { DeployError } from '../../../base/errors.ts'
 import { shellFile } from '../../../base/shell-file.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import type { Host, Script } from '../../../host/host.ts'
@@ -41,7 +42,7 @@ export function needMemberForAuth(cluster: Cluster, observed: ObservedState): No
   if (node !== undefined) return node
   throw new DeployError({
     message: 'no healthy member was reached, so the users and roles cannot be read',
-    next: 'to see what is wrong: etcd-deploy status',
+    next: `to see what is wrong: ${suggest`status`}`,
   })
 }
 
@@ -69,7 +70,7 @@ export function parseAuth(host: string, stdout: string, stderr = ''): FoundAuth 
       host,
       tried,
       answered: lastLine(output) ?? lastLine(stderr) ?? 'no answer',
-      next: 'check the member with etcd-deploy status, then run the same command again',
+      next: `check the member with ${suggest`status`}, then run the same command again`,
     })
   const jsonOf = <T>(answer: Answer | undefined, schema: z.ZodType<T>): T => {
     const parsed = schema.safeParse(answer?.isOk === true ? jsonIn(answer.output) : undefined)

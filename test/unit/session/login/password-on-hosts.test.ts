@@ -1,3 +1,6 @@
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { usageError } from '../../../../src/base/errors.ts'
 import { Secret } from '../../../../src/base/secret.ts'
@@ -5,13 +8,14 @@ import { bytesContent } from '../../../../src/desired/file.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
 import type { Connection, Host } from '../../../../src/host/host.ts'
 import type { ObservedFile, ObservedState } from '../../../../src/observe/state.ts'
-import { desiredPassword } from '../../../../src/session/login/desired-password.ts'
+import { desiredPassword, type LoginSources } from '../../../../src/session/login/desired-password.ts'
 import { lendingPasswords } from '../../../../src/session/login/lending-hosts.ts'
+import { addToHistory } from '../../../../src/session/login/password-history.ts'
 import { declaredPassword } from '../../../../src/session/login/passwords.ts'
 import { rootLogin } from '../../../../src/steps/root-login.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 
-const of = cluster({ auth: { root: { password: { env: 'ROOT' } } } })
+const of = cluster({ auth: { root: { password: { env: 'ROOT' } } }, state: { passphrase: { env: 'STATE' } } })
 const path = '/etc/etcd-login/password'
 const { signal } = new AbortController()
 const revealing = (password: string | undefined) => () =>
@@ -57,6 +61,9 @@ function observedWith(kept: readonly (string | undefined)[], inEtcd: string): Ob
 }
 
 const none = undefined
+const store = { folder: mkdtempSync(join(tmpdir(), 'login-')) }
+for (const password of ['old', 'new']) await addToHistory(store, 'root', new Secret(password))
+const controller = { ask: {}, state: { openPki: () => Promise.resolve(store) } } as LoginSources
 
 test.each([
   ['a new cluster gets the declared one', [none, none], 'down', 'new', ['new', 'new']],
@@ -66,10 +73,19 @@ test.each([
   ['a new host gets the one that works, not the declared one', ['old', none], 'old', 'new', [none, 'old']],
   ['a new host gets that of another host if none is at hand', ['old', none], 'old', none, [none, 'old']],
   ['without authentication, the declared one replaces it', ['old', 'old'], 'open', 'new', ['new', 'new']],
+  ['without authentication, a replaced one does not come back', ['new', 'new'], 'open', 'old', [none, none]],
+  ['a new host of a stopped cluster gets no replaced one', ['new', none], 'down', 'old', [none, 'new']],
 ])('the password on the hosts: %s', async (_, kept, inEtcd, declared, installed) => {
   const observed = observedWith(kept, inEtcd)
   const connections = new Map(kept.map((password, index) => [`node${index + 1}`, connection(password)]))
-  const sources = { cluster: of, connections, reveal: revealing(declared), signal, emit: () => expect.fail() }
+  const sources = {
+    ...controller,
+    cluster: of,
+    connections,
+    reveal: revealing(declared),
+    signal,
+    emit: () => expect.fail(),
+  }
   const members = new Map(of.nodes.map((node) => [node.name, { node }]))
   const desired = { cluster: of, members, rootPassword: await desiredPassword(sources)(observed) }
   const sums = rootLogin
