@@ -13,7 +13,10 @@ export const rollingClaim = claimRules(
         wordsSha256: is.sha256.optional(),
         sudo: is.flag,
         reboot: is.literal(['always', 'if-needed', 'never']),
-        on: is.list(is.name).nullable(),
+        on: is
+          .list(is.name)
+          .refine((names) => names.length > 0)
+          .nullable(),
       })
       .transform(({ words, ...job }) => ({ ...job, wordsSha256: job.wordsSha256 ?? checksumOf(words) })),
   ({ wordsSha256, ...job }) => argumentsOf({ ...job, words: wordsSha256 === checksumOf([]) ? [] : ['COMMAND'] }),

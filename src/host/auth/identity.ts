@@ -12,7 +12,7 @@ export type Identity =
   | { kind: 'key'; file: string; key: ParsedKey }
   | { kind: 'agent'; file: string; key: AgentKey }
   /** `next`: how to make it usable, if there is a command for that. */
-  | { kind: 'unusable'; file: string; why: string; next?: string }
+  | { kind: 'unusable'; file: string; why: string; next?: string; isEncrypted?: true }
 
 /** The inventory setting that selects the installed OpenSSH, which supports more than the ssh2 library. */
 export const byOpenSsh = "ssh: { transport: 'openssh' }"
@@ -35,7 +35,7 @@ async function readIdentity(
   reveal: RevealSecret,
 ): Promise<Identity> {
   const file = expandHome(name)
-  const unusable = (why: string, next?: string): Identity => ({
+  const unusable = (why: string, next?: string): Identity & { kind: 'unusable' } => ({
     kind: 'unusable',
     file: name,
     why,
@@ -74,10 +74,11 @@ async function readIdentity(
   if (!isEncrypted(pem, head?.cipher)) return unusable(`not a private key that ssh2 can read (${plain.message})`)
   const agents = inAgent(blob ?? (await publicBeside(file)))
   if (agents !== undefined) return agents
-  if (target.passphrase === undefined) return unusable('encrypted, but `passphrase` is not set')
+  if (target.passphrase === undefined)
+    return { ...unusable('encrypted, but `passphrase` is not set'), isEncrypted: true }
   const decrypted = parse(pem, (await reveal(target.passphrase)).reveal())
   return decrypted instanceof Error
-    ? unusable('encrypted, but the passphrase is wrong')
+    ? { ...unusable('encrypted, but the passphrase is wrong'), isEncrypted: true }
     : { kind: 'key', file: name, key: decrypted }
 }
 

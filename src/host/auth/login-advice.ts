@@ -25,7 +25,7 @@ export function loginAdvice(
     lines.push(`sshd also requires the password of ${target.user}: set ssh.password, for example to 'prompt'`)
   if (isRefusedByAgent)
     lines.push('unlock the agent (ssh-add -X), or confirm the use of the key when the agent asks (ssh-add -c)')
-  const encrypted = identities.find((identity) => identity.kind === 'unusable' && identity.why.startsWith('encrypted'))
+  const encrypted = identities.find((identity) => identity.kind === 'unusable' && identity.isEncrypted === true)
   if (encrypted !== undefined)
     lines.push(`set ssh.passphrase for ${encrypted.file}, or add the key to an agent (ssh-add)`)
   for (const identity of identities) if (identity.kind === 'unusable' && identity.next) lines.push(identity.next)

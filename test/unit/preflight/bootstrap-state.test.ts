@@ -106,7 +106,7 @@ test('suggests an interrupted down if missing data was renamed', () => {
   }
   const decided = decide(of, hosts, pki, 'fresh')
   expect('refused' in decided && decided.refused[0]?.next).toContainEqual(
-    'there is data in /var/lib/etcd/member.2026-11-21T120000Z: if an etcd-deploy down was interrupted, the same command finishes it',
+    'there is data in /var/lib/etcd/member.2026-11-21T120000Z: if the removal of the cluster was interrupted, finish it: etcd-deploy down',
   )
 })
 

@@ -56,7 +56,7 @@ describe('an unfinished operation', () => {
   })
 
   test.each([
-    ['tls enable', 'etcd-deploy tls enable --continue -i prod.ts', 'etcd-deploy tls enable -i prod.ts --abort'],
+    ['tls enable', 'etcd-deploy tls enable --continue -i prod.ts', 'etcd-deploy tls enable --abort'],
     ['rotate-certs --ca', 'etcd-deploy rotate-certs --ca --abort --continue', undefined],
     ['snapshot restore', 'etcd-deploy snapshot restore s.db', undefined],
     ['an operation of a later release', 'etcd-deploy new', 'etcd-deploy new --abort'],

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
 
 import { combineErrors, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
+import { suggest, suggestFor } from '../../../base/suggest.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { examineInventory, refusal } from '../../../inventory/resolve.ts'
 import { sourceText } from '../../../inventory/source/print.ts'
@@ -21,6 +21,7 @@ import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
 export function init(options: InitOptions, version: string): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const file = await newInventoryPath(options.inventory)
+    suggestFor(options.inventory)
     const { ask, reveal, signal, stopListening } = openDialog(options)
     const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
     const isAttended = process.stdin.isTTY && process.stderr.isTTY

@@ -95,7 +95,12 @@ describe('key files', () => {
     ['text', {}, expect.stringContaining('not a private key')],
   ])('%s %j: the reason why the key is unusable is reported', async (name, more, why) => {
     expect(await readIdentities(target([name], more), [], reveal)).toEqual([
-      { kind: 'unusable', file: join(folder, name), why },
+      {
+        kind: 'unusable',
+        file: join(folder, name),
+        why,
+        isEncrypted: String(why).startsWith('encrypted') || undefined,
+      },
     ])
   })
 })

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 
+import { suggest } from '../../../../src/base/suggest.ts'
 import type { RunEvent } from '../../../../src/engine/events.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
 import { widthOf } from '../../../../src/ui/text.ts'
@@ -119,7 +120,7 @@ describe('outside of stages', () => {
   })
 
   test('a command at the end of a long note gets a line of its own', () => {
-    const command = `etcd-deploy snapshot restore --replace /${'a'.repeat(80)}.db`
+    const command = suggest`snapshot restore --replace /${'a'.repeat(80)}.db`
     at(0, { type: 'note', message: 'apply it: etcd-deploy up' }, { type: 'note', message: `to undo it: ${command}` })
     expect(seen({ isLast: true })).toEqual(['· apply it: etcd-deploy up', '· to undo it:', `  ${command}`])
   })

@@ -158,7 +158,10 @@ describe('a renewed CA: a new certificate for the same name and key', () => {
     vi.useFakeTimers({ toFake: ['Date'], now: notAfter.getTime() + 1000 })
     onTestFinished(() => void vi.useRealTimers())
     const imported = await at.certs('import-ca', ...args(renewed.cert))
-    expect(imported).toMatchObject({ code: 0, stderr: expect.stringMatching(/etcd-deploy stop, then etcd-deploy up/) })
+    expect(imported).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/etcd-deploy stop -i \S+, then etcd-deploy up/),
+    })
   })
 
   test('is not replaced with its certificate from before the renewal', async () => {

@@ -140,7 +140,7 @@ test.each(['{"dependencies":{"etcd-deploy":"*"}}', '{"devDependencies":{"etcd-de
 
 test('prints the next commands with the path of the inventory', async () => {
   expect(await initHere({}, 'dr.ts')).toBe(0)
-  expect(output.stderr).toContain('next: etcd-deploy plan -i dr.ts, then etcd-deploy up -i dr.ts')
+  expect(output.stderr).toMatch(/next: etcd-deploy plan -i (\/\S+\/dr\.ts), then etcd-deploy up -i \1$/m)
 })
 
 test('reports an unreachable host', async () => {
