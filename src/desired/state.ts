@@ -42,6 +42,8 @@ export type DesiredSnapshot = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha25
   raise?: number
   /** `file` is a path on the host, so nothing is uploaded. */
   isOnHost?: true
+  /** Gives an uploaded file other users and roles. */
+  patch?: { head: Buffer; tail: Buffer; tailAt: number } | undefined
 }
 
 export interface RemovedMember {

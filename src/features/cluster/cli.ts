@@ -114,6 +114,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
 
   const run = declareCommand(root, 'run', {
     kind: 'changes',
+    showsDiffs: true,
     listed: { group: 'Operate', place: 170, summary: 'run your own playbook' },
   })
   changing(run, ['run ./chrony.ts', 'run ./chrony.ts prod.ts --dry-run', 'run ./mine.ts --on node2'])

@@ -11,7 +11,8 @@ const selections = new RegExp(
 const read = (file: string): string => readFileSync(file, 'utf8')
 
 test('the words by which tests rule out or select something still exist', () => {
-  const product = globSync('{src,playbooks,bench,packaging}/**/*.{ts,sh}').map(read).join('\n')
+  const sources = globSync('{src,playbooks,bench,packaging}/**/*.{ts,sh}').map(read).join('\n')
+  const product = sources.replaceAll('suggest`', 'etcd-deploy ')
   const gone = globSync('test/**/*.ts', { exclude: ['**/blind-tests.test.ts'] }).flatMap((file) =>
     phrasesGone(read(file), product).map((phrase) => `${file}: ${phrase}`),
   )
