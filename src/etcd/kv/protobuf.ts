@@ -49,12 +49,16 @@ export class Message {
     return this.#bytes[field]?.at(-1) ?? nothing
   }
 
+  allBytes(field: number): Buffer[] {
+    return this.#bytes[field] ?? []
+  }
+
   message(field: number): Message {
     return new Message(this.bytes(field))
   }
 
   each<T>(field: number, read: (message: Message) => T): T[] {
-    return (this.#bytes[field] ?? []).map((bytes) => read(new Message(bytes)))
+    return this.allBytes(field).map((bytes) => read(new Message(bytes)))
   }
 
   #take(length: number): Buffer {
