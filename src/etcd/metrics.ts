@@ -2,6 +2,8 @@
 export interface MemberMetrics {
   /** Member ID → number of working connections to it. Also shows one-way failures, which `/health` does not. 3.3 has no such metric. */
   activePeers: ReadonlyMap<string, number>
+  /** Unlike the status, it needs no login. */
+  version?: string | undefined
   hasLeader: boolean | undefined
   proposalsApplied: bigint | undefined
   startedAtMs: number | undefined
@@ -47,6 +49,7 @@ export function parseMetrics(text: string): MemberMetrics | undefined {
   })
   return {
     activePeers,
+    version: /^etcd_server_version\{server_version="(\d{1,3}\.\d{1,3}\.\d{1,3})"/m.exec(text)?.[1],
     hasLeader: hasLeader === undefined ? undefined : hasLeader === 1,
     proposalsApplied: applied !== undefined && Number.isSafeInteger(applied) ? BigInt(applied) : undefined,
     startedAtMs: startedAtS === undefined ? undefined : Math.round(startedAtS * 1000),
