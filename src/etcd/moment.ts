@@ -1,7 +1,14 @@
 import { usageError } from '../base/errors.ts'
 
 /** A point in the past of a cluster, as the user has named it. */
-export type Moment = { kind: 'time'; timeMs: number } | { kind: 'revision'; revision: number }
+export type Moment = TimeMoment | { kind: 'revision'; revision: number }
+
+interface TimeMoment {
+  kind: 'time'
+  timeMs: number
+  /** The second time at which the clocks showed the same, at the end of summer time. */
+  againMs?: number
+}
 
 /** etcd's history has no times. A mark says that the cluster had reached this revision by this time. */
 export interface TimeMark {
@@ -15,21 +22,22 @@ export function momentOf(
   nowMs = Date.now(),
 ): Moment | undefined {
   if (at !== undefined && revision !== undefined) throw usageError('give --at or --revision, not both')
-  if (at !== undefined) return { kind: 'time', timeMs: pastTime(at, '--at', nowMs) }
+  if (at !== undefined) return pastTime(at, '--at', nowMs)
   if (revision === undefined) return undefined
   if (/^[1-9]\d{0,14}$/.test(revision)) return { kind: 'revision', revision: Number(revision) }
   throw usageError(`--revision needs a whole number from 1, not ${JSON.stringify(revision.slice(0, 40))}`)
 }
 
-/** Reads a date, a time of today, both, or `10m ago`. Without a zone, the time is that of the controller. */
-export function pastTime(text: string, flag: string, nowMs: number): number {
-  const timeMs = text.length > 60 ? undefined : (ago(text.trim(), nowMs) ?? onCalendar(text.trim(), nowMs))
+/** Reads a date, a time, both, `10m ago` or the name of a backup. Without a zone, the time is that of the controller. */
+export function pastTime(text: string, flag: string, nowMs: number): TimeMoment {
+  const agoMs = text.length > 60 ? undefined : ago(text.trim(), nowMs)
+  const [timeMs, againMs] = agoMs === undefined ? onCalendar(text.trim(), nowMs) : [agoMs]
   if (timeMs === undefined || !(timeMs >= 0))
     throw usageError(
       `${flag} ${JSON.stringify(text.slice(0, 60))} is not a valid time`,
-      `write it like 14:02, '2026-03-01 14:02:30', '14:02 UTC', 2026-03-01T14:02:30+01:00 or '10m ago'`,
+      `write it like 14:02, 'yesterday 23:50', '2026-03-01 14:02:30', '14:02 UTC', 2026-03-01T14:02:30+01:00 or '10m ago'`,
     )
-  if (timeMs <= nowMs) return timeMs
+  if (timeMs <= nowMs) return { kind: 'time', timeMs, ...(againMs !== undefined && againMs <= nowMs && { againMs }) }
   throw usageError(
     `${flag} names a time in the future: ${timeText(timeMs)}`,
     `it is now ${timeText(nowMs)}; for another day or zone, write it like '2026-03-01 14:02 UTC'`,
@@ -66,7 +74,28 @@ export function markText(mark: TimeMark & { isExact: boolean }, timeMs: number):
   return `the last revision known before ${timeText(timeMs)} is ${mark.revision}, which may be up to ${earlier} earlier`
 }
 
-function spanText(spanMs: number): string {
+/** The times between which these revisions were written, as far as the marks show. RFC 3339. */
+export function timesAround(marks: readonly TimeMark[], from: number, to = from): Times {
+  let [afterMs, beforeMs] = [-Infinity, Infinity]
+  for (const { revision, timeMs } of marks) {
+    if (revision < from) afterMs = Math.max(afterMs, timeMs)
+    if (revision >= to) beforeMs = Math.min(beforeMs, timeMs)
+  }
+  const timeOf = (timeMs: number): string | null => (Number.isFinite(timeMs) ? new Date(timeMs).toISOString() : null)
+  return { after: timeOf(Math.min(afterMs, beforeMs)), before: timeOf(beforeMs) }
+}
+
+type Times = Record<'after' | 'before', string | null>
+
+export function timesText({ after, before }: Times): string | undefined {
+  const [first, last] = [after, before].map((time) => (time === null ? undefined : timeText(Date.parse(time))))
+  if (first === undefined) return last === undefined ? undefined : `before ${last}`
+  if (last === undefined) return `after ${first}`
+  const [[day, time, zone], [lastDay, lastTime, lastZone]] = [first.split(' '), last.split(' ')]
+  return day === lastDay && zone === lastZone ? `${day} ${time}–${lastTime} ${zone}` : `${first} to ${last}`
+}
+
+export function spanText(spanMs: number): string {
   const seconds = Math.ceil(spanMs / 1000)
   if (seconds < 120) return `${seconds} s`
   const minutes = Math.ceil(seconds / 60)
@@ -90,20 +119,34 @@ function ago(text: string, nowMs: number): number | undefined {
 }
 
 const calendar =
-  /^(?<date>\d{4}-\d\d-\d\d)?(?:(?:^|[T ])(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?<fraction>\.\d+)?)?)? ?(?:(?<utc>Z|UTC)|(?<sign>[+-])(?<hours>[01]\d):?(?<minutes>[0-5]\d)?)?$/i
+  /^(?:(?<date>\d{4}-\d\d-\d\d)|(?<day>today|yesterday))?(?:(?:^|[T ])(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?<fraction>\.\d+)?)?)? ?(?:(?<utc>Z|UTC)|(?<sign>[+-])(?<hours>[01]\d):?(?<minutes>[0-5]\d)?)?$/i
 
-function onCalendar(text: string, nowMs: number): number | undefined {
-  const { date, hour, minute = '00', second = '00', fraction = '', ...zone } = calendar.exec(text)?.groups ?? {}
-  if (date === undefined && hour === undefined) return undefined
+/** The job of a backup reads the clock just before it asks for the snapshot, and rounds it down. */
+export const backupLagMs = 2000
+const dayMs = 86_400_000
+
+/** Returns each time at which the clocks showed this: none for an invalid text, and two at the end of summer time. */
+function onCalendar(text: string, nowMs: number): number[] {
+  const ofBackup = text.replace(/^(.{10}T\d\d)-(\d\d)-(\d\dZ)(?:-[\w.-]+)?$/, '$1:$2:$3')
+  if (ofBackup !== text)
+    return onCalendar(ofBackup, nowMs).map((timeMs) => Math.max(timeMs, Math.min(nowMs, timeMs + backupLagMs)))
+  const { date, day, hour, minute = '00', second = '00', fraction = '', ...zone } = calendar.exec(text)?.groups ?? {}
+  if (date === undefined && hour === undefined) return []
   const givenOffset = Number(`${zone['sign']}1`) * (Number(zone['hours']) * 60 + Number(zone['minutes'] ?? 0))
   const offset = zone['utc'] === undefined ? givenOffset : 0
-  const clockAt = (timeMs: number): string => {
-    const minutes = Number.isNaN(offset) ? -new Date(timeMs).getTimezoneOffset() : offset
-    return new Date(timeMs + minutes * 60_000).toISOString()
-  }
-  const clock = `${date ?? clockAt(nowMs).replace(/T.*/, '')}T${(hour ?? '').padStart(2, '0')}:${minute}:${second}`
-  const timeMs = Number.isNaN(offset) ? Date.parse(clock) : Date.parse(`${clock}Z`) - offset * 60_000
-  // `Date` turns 30 February into a day of March, and moves a time that the change to summer time has skipped.
-  if (Number.isNaN(timeMs) || !clockAt(timeMs).startsWith(clock)) return undefined
-  return timeMs + Math.floor(Number(`0${fraction}`) * 1000)
+  const offsetMsAt = (timeMs: number): number =>
+    60_000 * (Number.isNaN(offset) ? -new Date(timeMs).getTimezoneOffset() : offset)
+  const namedDay = new Date(nowMs + offsetMsAt(nowMs) - (day?.toLowerCase() === 'yesterday' ? dayMs : 0))
+  const clock = `${date ?? namedDay.toISOString().slice(0, 10)}T${(hour ?? '').padStart(2, '0')}:${minute}:${second}`
+  const clockMs = Date.parse(`${clock}Z`)
+  // `Date` turns 30 February into a day of March.
+  if (Number.isNaN(clockMs) || !new Date(clockMs).toISOString().startsWith(clock)) return []
+  const near = [...new Set([clockMs - dayMs, clockMs + dayMs].map((timeMs) => clockMs - offsetMsAt(timeMs)))]
+  const times = near.filter((timeMs) => timeMs + offsetMsAt(timeMs) === clockMs)
+  if (times.length > 0) return times.map((timeMs) => timeMs + Math.floor(Number(`0${fraction}`) * 1000))
+  const examples = near.toReversed().map((timeMs) => `'${timeText(timeMs)}'`)
+  throw usageError(
+    `the clocks have skipped ${clock.replace('T', ' ')}, at the change to summer time`,
+    `give a time before or after the change, such as ${examples.join(' or ')}`,
+  )
 }

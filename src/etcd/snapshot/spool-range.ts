@@ -1,5 +1,5 @@
 import { keyValueOf } from '../kv/messages.ts'
-import { isInRange } from '../kv/model.ts'
+import { isInSet } from '../kv/model.ts'
 import { BrokenMessage, Message } from '../kv/protobuf.ts'
 import { KeySpool, type SpoolIndex } from '../kv/spool.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
@@ -10,6 +10,7 @@ import { bucketsOf, keyOf, mainRevision } from './snapshot-contents.ts'
 export interface RangeOrder {
   /** Between threads, a buffer becomes a plain array of bytes. */
   range: { key: Uint8Array; end?: Uint8Array | undefined }
+  pattern?: RegExp | undefined
   revision: number
   /** The file of a new `KeySpool`. */
   spool: number
@@ -27,7 +28,7 @@ export function spoolRange(read: ReadBytes, sizeBytes: number, order: RangeOrder
       const pieces: Buffer[] = []
       let isWanted: boolean | undefined
       element.value((piece) => {
-        if ((isWanted ??= isInRange(range, keyOf(piece)))) pieces.push(Buffer.from(piece))
+        if ((isWanted ??= isInSet({ range, pattern: order.pattern }, keyOf(piece)))) pieces.push(Buffer.from(piece))
       })
       if (isWanted !== true) return
       const stored = decoded(Buffer.concat(pieces))

@@ -7,8 +7,8 @@ import { changeKinds, differences, type ChangeKind } from './compare.ts'
 import { keyText, valueText } from './key-text.ts'
 import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes.ts'
 import { withMember } from './member.ts'
-import { findPast } from './past/find.ts'
 import {
+  findPast,
   neededMoment,
   readPresent,
   sourceText,
@@ -55,9 +55,10 @@ export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> 
     return withSession({ command: 'keys diff', stdout: 'answer' }, options, (session) =>
       withSpools(session.state.snapshotFolder(), (newSpool) =>
         withMember(session, async (member) => {
-          const past = await findPast({ ...selection, session, options, member, newSpool }, wanted)
+          const search = { ...selection, session, member, newSpool }
+          const past = await findPast(search, wanted)
           const diff = await task(session.emit, { id: 'compare', what: 'compare with the present keys' }, async () =>
-            diffOf(past, await readPresent(member.kv, selection.range, newSpool), shown),
+            diffOf(past, await readPresent(member.kv, search), shown),
           )
           session.answer(`${options.json === true ? JSON.stringify(diff) : diffText(diff)}\n`)
           return diff.keys.length === 0 ? exitCode.done : exitCode.differs

@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os'
 
 import { DeployError, exitCode, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { toExitCode } from '../../session/print-error.ts'
 import { withSession, type Session } from '../../session/session.ts'
@@ -8,8 +9,8 @@ import { whileReading } from '../../session/snapshot/reading.ts'
 import { keyText, valueText } from './key-text.ts'
 import { kubernetesObject, type KubernetesObject } from './kubernetes.ts'
 import { withMember } from './member.ts'
-import { findPast } from './past/find.ts'
 import {
+  findPast,
   isFile,
   readFile,
   readFrom,
@@ -21,7 +22,7 @@ import {
   type SourceJson,
   type Wanted,
 } from '../past/api.ts'
-import { selectionArguments, selectionOf, type Selection } from './selection.ts'
+import { selectionOf, type Selection } from './selection.ts'
 
 /** The output of `keys get --json`. */
 export interface KeyJson {
@@ -52,7 +53,7 @@ export function keysGet(text: string, options: CommonOptions & MomentOptions): P
       )
     else
       code = await withSession({ command: 'keys get', stdout: 'answer' }, options, async (session) => {
-        found = await onHosts(session, options, selection, wanted)
+        found = await onHosts(session, selection, wanted)
         session.emit({ type: 'note', message: `the value at ${sourceText(found.source)}` })
         return exitCode.done
       })
@@ -61,16 +62,11 @@ export function keysGet(text: string, options: CommonOptions & MomentOptions): P
   })
 }
 
-function onHosts(
-  session: Session,
-  options: CommonOptions,
-  selection: Selection,
-  wanted: Wanted | undefined,
-): Promise<KeyJson> {
+function onHosts(session: Session, selection: Selection, wanted: Wanted | undefined): Promise<KeyJson> {
   return withSpools(session.state.snapshotFolder(), async (newSpool) => {
     if (wanted?.kind === 'from') return keyIn(await readFrom(session, wanted, { ...selection, newSpool }), selection)
     return withMember(session, async (member) => {
-      const search = { ...selection, session, options, member, newSpool }
+      const search = { ...selection, session, member, newSpool }
       return keyIn(await findPast(search, wanted ?? { kind: 'revision', revision: member.revision }), selection)
     })
   })
@@ -83,7 +79,7 @@ function keyIn({ source, spool }: Past, selection: Selection): KeyJson {
     throw new DeployError({
       code: 'key-not-found',
       message: `the key ${keyText(key)} does not exist at ${sourceText(source)}`,
-      next: `to see when it has changed: etcd-deploy keys log${selectionArguments(selection)}`,
+      next: `to see when it has changed: ${suggest`keys log ${selection.args}`}`,
     })
   const [value, { modRevision, hasLease }] = [spool.value(spooled), spooled]
   const kubernetes = kubernetesObject(key, value) ?? null

@@ -1,4 +1,5 @@
 import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { KvClient } from '../../etcd/kv/client.ts'
 import { failedWith } from '../../etcd/kv/errors.ts'
 import type { NodeName } from '../../inventory/model.ts'
@@ -8,15 +9,11 @@ import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 import { observeMembers } from '../../session/found/observe-members.ts'
 import { openKv } from '../../session/kv/open.ts'
 import type { Session } from '../../session/session.ts'
+import { readTimeline, type Serving, type Timeline } from '../past/api.ts'
 
 /** A connection to a healthy member. */
-export interface Member {
+export interface Member extends Serving {
   name: NodeName
-  kv: KvClient
-  clusterId: string
-  /** The newest revision at the time of the connection. */
-  revision: number
-  observed: ObservedState
 }
 
 /** Connects to a healthy member, also of a cluster that is not converted. It spares the leader if it can. */
@@ -39,7 +36,9 @@ async function connect(session: Session): Promise<Member> {
     try {
       kv = await openKv({ ...session, cluster }, name)
       const { clusterId, revision } = await kv.head()
-      return { name, kv, clusterId, revision, observed }
+      let read: Promise<Timeline> | undefined
+      const timeline = (): Promise<Timeline> => (read ??= readTimeline(session, { clusterId, revision }))
+      return { name, kv, clusterId, revision, observed, timeline }
     } catch (error) {
       kv?.close()
       if (failedWith(error, 'login-needed', 'login-rejected')) refuseWithoutLogin(cluster, observed)
@@ -59,6 +58,6 @@ function noMember({ hosts }: ObservedState): DeployError {
     message: 'no member is healthy, so the keys cannot be read',
     tried: 'read a key through each member',
     answered: causes.join('\n'),
-    next: ['see the cause: etcd-deploy status', 'a backup needs no member: etcd-deploy keys get KEY --from BACKUP'],
+    next: [`see the cause: ${suggest`status`}`, `a backup needs no member: ${suggest`keys get KEY --from BACKUP`}`],
   })
 }

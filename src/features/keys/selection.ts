@@ -1,26 +1,22 @@
 import { usageError } from '../../base/errors.ts'
-import { quoteIfNeeded } from '../../base/quote.ts'
-import { prefixRange, type KeyRange } from '../../etcd/kv/model.ts'
+import { words, type Suggestion } from '../../base/suggest.ts'
+import { prefixRange } from '../../etcd/kv/model.ts'
+import type { Keys } from '../past/api.ts'
 import { keyFromText, keyText } from './key-text.ts'
 
 /** The keys that a command is about. */
-export interface Selection {
+export interface Selection extends Keys {
   prefix: Buffer
-  range: KeyRange
+  /** The arguments that select these keys again. */
+  args: Suggestion
 }
 
 export function selectionOf(text: string, { exact }: { exact?: boolean }): Selection {
   const prefix = keyFromText(text)
   if (exact === true && prefix.length === 0) throw usageError('the key is empty')
-  return { prefix, range: exact === true ? { key: prefix } : prefixRange(prefix) }
-}
-
-/** The arguments that select these keys again, each after a space. */
-export function selectionArguments({ prefix, range }: Selection): string {
-  if (prefix.length === 0) return ''
   // A word that begins with a hyphen would be an option.
-  const word = keyText(prefix).replace(/^-/, String.raw`\x2d`)
-  return ` ${quoteIfNeeded(word)}${range.end === undefined ? ' --exact' : ''}`
+  const args = words`${text !== '' && keyText(prefix).replace(/^-/, String.raw`\x2d`)} ${exact === true && '--exact'}`
+  return { prefix, range: exact === true ? { key: prefix } : prefixRange(prefix), args }
 }
 
 export function limitOf(text: string | undefined, otherwise: number): number {

@@ -9,6 +9,7 @@ export { copiesIn, type Copies } from './backups/copies.ts'
 export { fetchBackup } from './backups/fetch-backup.ts'
 export { clockToleranceMs, timeOf } from './backups/parse-backups.ts'
 export {
+  backupName,
   findBackup,
   listingOf,
   listingWarnings,
@@ -21,6 +22,8 @@ export {
 } from './backups/read-backups.ts'
 export { spansText } from './backups/spans-text.ts'
 export { unpackedSnapshot } from './backups/unpack.ts'
+export { eraAt, farRevisions, readEras, warnOfOtherEra } from './eras.ts'
+export { eraOf, findPast, timeUnknown, type Search, type Serving } from './keys/find.ts'
 export {
   neededMoment,
   sourceText,
@@ -30,9 +33,10 @@ export {
   type SourceJson,
   type Wanted,
 } from './keys/model.ts'
-export { shareNoMember } from './keys/origin.ts'
-export { isFile, NotInSnapshot, readBackup, readFile, readFrom } from './keys/snapshot.ts'
-export { readPresent, readRevision, withSpools, type NewSpool, type Present } from './keys/spools.ts'
+export { isFile, readFile, readFrom } from './keys/snapshot.ts'
+export { readPresent, withSpools, type Keys, type NewSpool, type Present } from './keys/spools.ts'
+export { readTimeline, Timeline, type Jump } from './keys/timeline.ts'
+export { markAt } from './moments.ts'
 export { newestOf } from './newest-backup.ts'
 export { allAfter, choosePoint, reportReplay, type Point, type PointChoice, type Replayed } from './point.ts'
 export { isLarge, isLargeFile, readSnapshot } from './read-snapshot.ts'

@@ -8,7 +8,7 @@ import type { BackupJson } from './backups/backup-model.ts'
 import { copiedBackups, type Copies } from './backups/copies.ts'
 import { fetchBackup } from './backups/fetch-backup.ts'
 import { readSnapshot } from './read-snapshot.ts'
-import { journalInFiles, openJournal, type Journal } from '../journal/api.ts'
+import { journalInFiles, openJournals, saveJournal, type Journal } from '../journal/api.ts'
 
 /** Backups and their journal: on the hosts, or in a directory of copies. */
 export interface Archive {
@@ -22,14 +22,21 @@ export interface Archive {
     undescribed: readonly { file: string; time: string }[]
   }
   journal(clusterId: string): Promise<Journal>
+  /** Makes the hosts save the latest changes, which `journal` has from then on. */
+  saveJournal?(): Promise<void>
   /** Gives `work` a verified local file. One that was fetched for it is deleted afterwards. */
   withFile<T>(backup: BackupJson, work: (snapshot: SnapshotToRestore) => Promise<T>): Promise<T>
 }
 
 export function archiveOnHosts(session: Session, backups: readonly BackupJson[]): Archive {
+  let journals: ReturnType<typeof openJournals> | undefined
   return {
     backups,
-    journal: (clusterId) => openJournal(session, clusterId),
+    journal: async (clusterId) => (await (journals ??= openJournals(session)))(clusterId),
+    async saveJournal() {
+      await saveJournal(session)
+      journals = undefined
+    },
     async withFile(backup, work) {
       const file = join(session.state.snapshotFolder(), `${backup.name}.db`)
       if (existsSync(file)) return work(await readSnapshot(session, file))
@@ -52,6 +59,7 @@ export function archiveIn(session: Session, copies: Copies): Archive {
   const warn = (message: string): void => session.emit({ type: 'warning', message })
   if (described.length === 0 && copies.files.some((file) => file.endsWith('.journal.gz')))
     warn(`${copies.directory} has a journal, but no backup with a readable .info file, so the journal cannot be used`)
+  const journals = new Map<string, Journal>()
   return {
     backups: described.length > 0 ? described : others,
     copies: {
@@ -67,8 +75,13 @@ export function archiveIn(session: Session, copies: Copies): Archive {
           },
         ),
     },
-    journal: (clusterId) =>
-      journalInFiles(copies.files, clusterId, (file, cause) => warn(`${file} is damaged: ${cause}`)),
+    async journal(clusterId) {
+      const journal =
+        journals.get(clusterId) ??
+        (await journalInFiles(copies.files, clusterId, (file, cause) => warn(`${file} is damaged: ${cause}`)))
+      journals.set(clusterId, journal)
+      return journal
+    },
     withFile: async (backup, work) => work(await read(backup)),
   }
 }

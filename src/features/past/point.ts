@@ -1,23 +1,16 @@
 import { refusedError, type DeployError } from '../../base/errors.ts'
-import { suggest } from '../../base/suggest.ts'
-import { markBefore, markText, timeText, type Moment, type TimeMark } from '../../etcd/moment.ts'
+import { timeText, type Moment } from '../../etcd/moment.ts'
 import type { Session } from '../../session/session.ts'
 import { bytesText, countText, secondsText } from '../../ui/units.ts'
 import type { Archive } from './archive.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { markOfBackup } from './backups/choose-backup.ts'
 import { spansText } from './backups/spans-text.ts'
+import { readEra } from './eras.ts'
+import { baseFor, markAt, reportTimeOf } from './moments.ts'
 import { chooseBackup, newestOf, type BackupChoice } from './newest-backup.ts'
 import { isLarge } from './read-snapshot.ts'
-import {
-  notAskedText,
-  reachFrom,
-  replaySeconds,
-  restorableSpans,
-  saveJournal,
-  timeOfEnd,
-  type Journal,
-} from '../journal/api.ts'
+import { notAskedText, reachFrom, replaySeconds, restorableSpans, timeOfEnd, type Journal } from '../journal/api.ts'
 
 /** The data of a cluster at one revision: a backup, and the journal that leads from it to a later revision. */
 export interface Point {
@@ -29,7 +22,7 @@ export interface Point {
 export interface Replayed {
   journal: Journal
   revision: number
-  /** A time at which the cluster had this revision, if one is known. */
+  /** The last known time at which the cluster had no later revision. */
   timeMs: number | undefined
 }
 
@@ -115,52 +108,33 @@ async function atMoment(session: Session, archive: Archive, choice: PointChoice,
   // This throws the error for a name that no backup has.
   if (name !== undefined && named === undefined) chooseBackup(session, choice, archive)
   const { clusterId } = named ?? newestOf(archive.backups, choice.clusterId ?? present)
-  const own = archive.backups.filter((each) => each.clusterId === clusterId && each.suspect === null)
-  let journal = await archive.journal(clusterId)
-  const isAhead = moment.kind === 'revision' && journal.segments.every(({ last }) => last < moment.revision)
-  if (
-    isAhead &&
-    archive.copies === undefined &&
-    clusterId === presentId &&
-    own.every((each) => each.revision !== moment.revision)
-  ) {
-    await saveJournal(session)
-    journal = await archive.journal(clusterId)
+  let era = await readEra(archive, clusterId)
+  const isUnsaved =
+    moment.kind === 'revision' &&
+    era.journal.segments.every(({ last }) => last < moment.revision) &&
+    era.backups.every((each) => each.revision !== moment.revision)
+  if (isUnsaved && clusterId === presentId) {
+    await archive.saveJournal?.()
+    era = await readEra(archive, clusterId)
   }
+  const { journal } = era
   const notRestorable = (what: string): DeployError => noWay(session, archive, journal, clusterId, what)
   let [revision, timeMs]: [number, number | undefined] = [moment.kind === 'revision' ? moment.revision : 0, undefined]
   if (moment.kind === 'time') {
-    const marks = [...(await journal.marks(moment)), ...own.map(markOfBackup)]
-    const mark = markBefore(marks, moment.timeMs)
+    const mark = await markAt(session, era, moment)
     if (mark === undefined) throw notRestorable(timeText(moment.timeMs))
-    if (mark.revision > 0) session.emit({ type: 'note', message: markText(mark, moment.timeMs) })
-    warnOfClocks(session, marks, mark, moment.timeMs)
     ;({ revision, timeMs } = mark)
   }
-  const base = (named === undefined ? own : [named]).find((each) =>
-    // Of a copy without a description, only the time is known.
-    each.revision === 0
-      ? markOfBackup(each).timeMs === timeMs
-      : each.revision <= revision && reachFrom(journal.spans, each.revision) >= revision,
-  )
+  const bases = named === undefined ? era.backups : [named]
+  // Of a copy without a description, only the time is known.
+  const base =
+    revision === 0
+      ? bases.find((each) => markOfBackup(each).timeMs === timeMs)
+      : baseFor(revision, bases, journal.spans)
   if (base === undefined) throw notRestorable(`revision ${revision}${named === undefined ? '' : ` from ${named.name}`}`)
+  timeMs ??= await reportTimeOf(session, era, revision)
   const backup = chooseBackup(session, { ...choice, name: base.name }, archive)
   return { archive, backup, ...(revision > backup.revision && { replay: { journal, revision, timeMs } }) }
-}
-
-/** Revisions never fall, so a lower one at a later time shows a wrong clock. It does not show whose. */
-function warnOfClocks({ emit }: Session, marks: readonly TimeMark[], chosen: TimeMark, askedMs: number): void {
-  // The time of a backup is an estimate.
-  const afterMs = Math.max(askedMs, chosen.timeMs + 5000)
-  const lower = marks.filter(({ timeMs, revision }) => timeMs > afterMs && revision > 0 && revision < chosen.revision)
-  const [lowest] = lower.toSorted((a, b) => a.revision - b.revision)
-  if (lowest === undefined) return
-  emit({
-    type: 'warning',
-    code: 'clocks-differ',
-    message: `revision ${chosen.revision} may be too late: by the clock of another host, the cluster had only revision ${lowest.revision} at ${timeText(lowest.timeMs)}`,
-    next: [`give an earlier time, or an exact --revision, which ${suggest`keys log`} shows`],
-  })
 }
 
 function noWay(session: Session, archive: Archive, journal: Journal, clusterId: string, what: string): DeployError {

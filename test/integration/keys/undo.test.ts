@@ -1,15 +1,17 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { KvClient } from '../../../src/etcd/kv/client.ts'
 import type { KeysDiffJson } from '../../../src/features/keys/diff.ts'
 import type { KeyJson } from '../../../src/features/keys/get.ts'
 import type { KeysLogJson } from '../../../src/features/keys/log/text.ts'
+import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectSaved, listedBackups, runUnit } from '../support/backups.ts'
 import { holdLock } from '../support/hold-lock.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { eventsOf, problemsOf, summaryOf } from '../support/run-events.ts'
+import { eventsOf, expectDone, problemsOf, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { contentsOf, deleteKeys, directClient, fillKeys, restoredBy } from './client.ts'
 
@@ -35,6 +37,19 @@ afterAll(() => {
 const put = async (key: string, value: string): Promise<number> =>
   (await kv.txn({ writes: [{ type: 'put', key: Buffer.from(key), value: Buffer.from(value) }] })).revision
 const compact = async (): Promise<string> => hostOutput('node1', `etcdctl compact ${(await kv.head()).revision}`)
+
+async function saveJournal(): Promise<void> {
+  const { result, journal } = await runUnit('node1', 'etcd-backup-journal')
+  expect(result, journal).toBe('success')
+}
+
+/** Marks have whole seconds, and may be rounded up. */
+async function timeAfterMarks(): Promise<Date> {
+  await sleep(2100)
+  return new Date()
+}
+
+const warningCodes = (run: Run): unknown[] => eventsOf(run, 'warning').map(({ code }) => code)
 
 async function answerOf<T>(command: string[], code = 0): Promise<T> {
   const run = await site.run(command)
@@ -122,14 +137,8 @@ test('after a compaction, the keys come from a backup and the journal', async ()
   await expectSaved('node1')
   await put('/site/b', 'journaled')
   const revision = await put('/site/c', 'too')
-  const saveJournal = async (): Promise<void> => {
-    const { result, journal } = await runUnit('node1', 'etcd-backup-journal')
-    expect(result, journal).toBe('success')
-  }
   await saveJournal()
-  // Marks have whole seconds, and may be rounded up.
-  const at = new Date(Date.now() + 2000)
-  await expect.poll(() => Date.now() > at.getTime(), { timeout: 5000 }).toBe(true)
+  const at = await timeAfterMarks()
   await deleteKeys(kv, '/site/')
   await put('/site/b', 'wrong')
   await put('/site/d', 'wrong')
@@ -156,6 +165,34 @@ test('after a compaction, the keys come from a backup and the journal', async ()
     { code: 'moment-not-restorable' },
   ])
 })
+
+test(
+  'after a restore of the cluster, a moment is found in the cluster that served then',
+  { timeout: 400_000 },
+  async () => {
+    await expectSaved('node1')
+    const good = await put('/routes/a', 'route')
+    await deleteKeys(kv, '/routes/')
+    const order = await put('/orders/x', 'paid')
+    await saveJournal()
+    const earlier = (await timeAfterMarks()).toISOString()
+    await expectDone(
+      site.run(['snapshot restore', '--replace', '--revision', `${good}`, '--yes'], { timeoutMs: 300_000 }),
+    )
+    kv.close()
+    kv = await directClient(site)
+    const later = (await timeAfterMarks()).toISOString()
+
+    expect(await answerOf(['keys get', '/orders/x', '--revision', `${order}`])).toMatchObject({ value: btoa('paid') })
+    expect(await answerOf(['keys diff', '--at', later])).toMatchObject({ source: { kind: 'history' } })
+    const log = await answerOf<KeysLogJson>(['keys log', '/orders/'])
+    expect(log).toMatchObject({ changes: [{ from: order }], restores: [{ from: order + 1 }] })
+    expect(log.missing.filter(({ to }) => to > order)).toEqual([])
+    const run = await site.run(['keys restore', '/orders/', '--at', earlier, '--yes'])
+    expect([run.code, warningCodes(run)]).toEqual([0, expect.arrayContaining(['moment-of-other-cluster'])])
+    expect(await contentsOf(kv, '/orders/')).toEqual({ '/orders/x': 'paid' })
+  },
+)
 
 test('the transport openssh reaches the member, also if sshd forwards nothing', async () => {
   site.edit({ ssh: { ...site.inventory.ssh, transport: 'openssh' } })

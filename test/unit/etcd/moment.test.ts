@@ -14,6 +14,10 @@ test.each([
   ['2026-01-05 14:02', '2026-01-05T13:02:00Z'],
   ['2026-01-05T14:02:30.25Z', '2026-01-05T14:02:30.250Z'],
   ['2026-01-05 14:02:30 -05:30', '2026-01-05T19:32:30Z'],
+  ['yesterday 23:50', '2026-06-30T21:50:00Z'],
+  ['2026-01-05T14-02-30Z', '2026-01-05T14:02:32Z'],
+  ['2026-01-05T14-02-30Z-node1', '2026-01-05T14:02:32Z'],
+  ['2025-10-26 02:30 +01:00', '2025-10-26T01:30:00Z'],
   ['10m ago', '2026-07-01T12:50:00Z'],
   ['1h30m ago', '2026-07-01T11:30:00Z'],
   ['2 days ago', '2026-06-29T13:00:00Z'],
@@ -27,6 +31,13 @@ test.each(['', '14', '25:00', '2026-02-30', '2026-03-29 02:30', '10m', '3 weeks 
     expect(() => momentOf({ at }, now)).toThrow(expect.objectContaining({ exitCode: 2 }))
   },
 )
+
+test('a time that summer time skips or repeats is recognised', () => {
+  const next = [expect.stringMatching(/01:30:00 \+01:00.*03:30:00 \+02:00/)]
+  expect(() => momentOf({ at: '2026-03-29 02:30' }, now)).toThrow(expect.objectContaining({ next }))
+  const [timeMs, againMs] = [Date.parse('2025-10-26T00:30Z'), Date.parse('2025-10-26T01:30Z')]
+  expect(momentOf({ at: '2025-10-26 02:30' }, now)).toEqual({ kind: 'time', timeMs, againMs })
+})
 
 test('--revision takes a whole number, and excludes --at', () => {
   expect(momentOf({ revision: '12' })).toEqual({ kind: 'revision', revision: 12 })

@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import type { KeyEvent } from '../../../src/etcd/kv/model.ts'
 import { changeRecords } from '../../../src/etcd/snapshot/changes.ts'
-import { journalInFiles, openJournal, restorableSpans, timeOfEnd } from '../../../src/features/journal/api.ts'
+import { journalInFiles, openJournals, restorableSpans, timeOfEnd } from '../../../src/features/journal/api.ts'
 import { leaseIn, limits, markIn, revisionsIn, startIn } from '../../../src/features/journal/read/contents.ts'
 import { parseListing } from '../../../src/features/journal/read/on-hosts.ts'
 import { BrokenSegment, segmentOf } from '../../../src/features/journal/read/segment.ts'
@@ -129,7 +129,7 @@ test('a host cannot avoid the checksum with another name', async () => {
     }
     const connections = new Map([['node1', { kind: 'connected', host: { run } }]])
     const cluster = { service: { name: 'etcd' }, backup: { journalS: 60, directory: '/backups' } }
-    return (await openJournal({ cluster, connections } as unknown as Session, 'a')).events(2, 2).next()
+    return (await openJournals({ cluster, connections } as unknown as Session))('a').events(2, 2).next()
   }
   expect(await firstEvents(good)).toMatchObject({ value: [{ modRevision: 2 }] })
   for (const sent of ['other', name]) await expect(firstEvents(sent)).rejects.toMatchObject({ code: 'journal-gap' })

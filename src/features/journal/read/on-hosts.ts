@@ -23,10 +23,10 @@ export interface HostJournal {
   notListed?: string
 }
 
-/** The journal of a cluster on all hosts that can be reached. Without `backup.journal`, it is empty. */
-export async function openJournal(session: Context & Pick<Session, 'emit'>, clusterId: string): Promise<Journal> {
+/** Lists the hosts that can be reached, and returns the journal for any cluster ID. Without `backup.journal`, it is empty. */
+export async function openJournals(session: Context & Pick<Session, 'emit'>): Promise<(clusterId: string) => Journal> {
   const hosts = await readAndWarn(session)
-  const segments = hosts.flatMap((host) => host.segments).filter((segment) => segment.clusterId === clusterId)
+  const segments = hosts.flatMap((host) => host.segments)
   for (const [host, behindMs = 0] of new Map(segments.map((each) => [each.node, each.behindMs])))
     if (behindMs > 2000)
       session.emit({
@@ -35,7 +35,9 @@ export async function openJournal(session: Context & Pick<Session, 'emit'>, clus
         code: 'clocks-differ',
         message: `its clock is ${secondsText(behindMs)} behind the controller's, so the times in its journal count as that much later`,
       })
-  return new Journal(segments, storeOf(session), notAskedOf(session.cluster, session.connections.keys(), hosts))
+  const notAsked = notAskedOf(session.cluster, session.connections.keys(), hosts)
+  const byCluster = Map.groupBy(segments, ({ clusterId }) => clusterId)
+  return (clusterId) => new Journal(byCluster.get(clusterId) ?? [], storeOf(session), notAsked)
 }
 
 /** Warns about hosts whose journal cannot be listed. */

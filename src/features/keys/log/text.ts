@@ -1,11 +1,13 @@
-import { timeText } from '../../../etcd/moment.ts'
+import { suggest, type Suggestion } from '../../../base/suggest.ts'
+import { timesText } from '../../../etcd/moment.ts'
 import type { Colors } from '../../../ui/colors.ts'
 import { table, type Cell } from '../../../ui/table.ts'
 import { countText } from '../../../ui/units.ts'
+import type { Span } from '../../journal/api.ts'
+import { farRevisions, type Jump } from '../../past/api.ts'
 import type { ChangeKind } from '../compare.ts'
 import { labelOf, type KubernetesObject } from '../kubernetes.ts'
 import { keysText } from '../selection.ts'
-import type { Span } from './read.ts'
 
 /** The output of `keys log --json`. `from` and `to` are the revisions that were searched. */
 export interface KeysLogJson extends Span {
@@ -13,6 +15,8 @@ export interface KeysLogJson extends Span {
   type: 'keys-log'
   /** The revisions among them that etcd has compacted, and that no journal has. */
   missing: Span[]
+  /** The revisions among them that restores have skipped. */
+  restores: Jump[]
   /** The oldest first. */
   changes: ChangeJson[]
   /** The number of changes beyond `--limit`. */
@@ -33,9 +37,9 @@ export interface ChangeJson extends Span {
   before: string | null
 }
 
-/** `named`: the arguments that select the same keys and inventory. */
-export function logText(log: KeysLogJson, named: string, colors: Colors): string {
-  const { from, to, missing, changes, notListed } = log
+/** `args` select the same keys. */
+export function logText(log: KeysLogJson, args: Suggestion, colors: Colors): string {
+  const { from, to, missing, restores, changes, notListed } = log
   const large = changes.filter(({ isLarge }) => isLarge)
   const worst = large
     .filter(({ change }) => change === 'deleted')
@@ -46,15 +50,24 @@ export function logText(log: KeysLogJson, named: string, colors: Colors): string
   const lines = [
     changes.length === 0 ? 'no change of these keys was found' : `${tableOf(changes, colors)}\n`,
     from <= to && `searched the revisions ${from} to ${to}`,
-    ...missing.map(
-      (span) => `etcd has compacted the revisions ${span.from} to ${span.to}, so their changes are unknown`,
-    ),
+    ...restores.map(jumpText),
+    ...missing.map((span) => {
+      // Without backups, only the height of the revision hints at a restore.
+      const orSkipped = restores.length === 0 && span.to > 2 * farRevisions ? ', or a restore has skipped them' : ''
+      return `etcd has compacted the revisions ${span.from} to ${span.to}${orSkipped}, so their changes are unknown`
+    }),
     from > 2 && missing[0]?.from !== from && 'for earlier changes, add --since with a time or a revision',
     notListed > 0 && `${countText(notListed, 'more change')} not listed (--limit)`,
     hint !== undefined && `to compare with the state before ${subject}:`,
-    hint !== undefined && `  etcd-deploy keys diff${named} --revision ${hint.revisionBefore}`,
+    hint !== undefined && `  ${suggest`keys diff ${args} --revision ${hint.revisionBefore}`}`,
   ]
   return lines.filter((line) => line !== false).join('\n')
+}
+
+function jumpText({ from, to, earlierClusterId }: Jump): string {
+  const earlier =
+    earlierClusterId === null ? '' : `; those up to ${from - 1} are of the earlier cluster ${earlierClusterId}`
+  return `a restore has raised the revision to ${to}${earlier}`
 }
 
 function tableOf(changes: readonly ChangeJson[], colors: Colors): string {
@@ -64,7 +77,7 @@ function tableOf(changes: readonly ChangeJson[], colors: Colors): string {
     const text = `${change} ${keysText(count)}`
     return [
       from === to ? String(from) : `${from}–${to}`,
-      ...(hasTimes ? [timesText(each)] : []),
+      ...(hasTimes ? [timesText(each) ?? 'unknown'] : []),
       isLarge ? { text: `${text} !`, style: change === 'deleted' ? colors.red : colors.bold } : text,
       String(revisionBefore),
       count === 1 ? labelOf(key, kubernetes) : `${key}…`,
@@ -72,12 +85,4 @@ function tableOf(changes: readonly ChangeJson[], colors: Colors): string {
   })
   const columns = ['REVISION', ...(hasTimes ? ['TIME'] : []), 'CHANGE', 'BEFORE', 'KEYS'].map((title) => ({ title }))
   return table(columns, rows, { colors })
-}
-
-function timesText({ after, before }: ChangeJson): string {
-  const [first, last] = [after, before].map((time) => (time === null ? undefined : timeText(Date.parse(time))))
-  if (first === undefined) return last === undefined ? 'unknown' : `before ${last}`
-  if (last === undefined) return `after ${first}`
-  const [[day, time, zone], [lastDay, lastTime, lastZone]] = [first.split(' '), last.split(' ')]
-  return day === lastDay && zone === lastZone ? `${day} ${time}–${lastTime} ${zone}` : `${first} to ${last}`
 }

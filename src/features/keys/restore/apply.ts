@@ -1,5 +1,6 @@
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import { suggest } from '../../../base/suggest.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 import { keyText } from '../key-text.ts'
 import type { Member } from '../member.ts'
@@ -31,7 +32,7 @@ export async function applyPlan(
   options: CommonOptions,
 ): Promise<ExitCode> {
   const { file, leftOut } = plan
-  const undo = `${undoCommand(file)}${namedInventory(options)}`
+  const undo = undoCommand(file)
   session.emit({
     type: 'note',
     message: 'the previous values are saved; to undo exactly these writes:',
@@ -48,7 +49,7 @@ export async function applyPlan(
     throw new DeployError({
       message: `etcd rejects ${keysText(tooLarge.length)} as too large; ${keysText(written)} written`,
       answered: listed(tooLarge).join('\n'),
-      next: ['raise the setting max-request-bytes, then: etcd-deploy up', ...ways],
+      next: [`raise the setting max-request-bytes, then: ${suggest`up`}`, ...ways],
     })
   await file.finish()
   if (conflicts.length > 0) {

@@ -1,3 +1,4 @@
+import { suggest } from '../../../base/suggest.ts'
 import { refusal, refusalOn, type Problem } from '../../../engine/problem.ts'
 import { quotaOf } from '../../../etcd/quota.ts'
 import { activeAlarms } from '../../../observe/active-alarms.ts'
@@ -30,16 +31,16 @@ export function checkRoom(
   if (alarms.includes('CORRUPT'))
     return refusal({
       message: 'etcd has the alarm CORRUPT, and accepts no writes',
-      next: 'repair the cluster first: etcd-deploy status lists the steps',
+      next: `repair the cluster first: ${suggest`status`} lists the steps`,
     })
   const next = [
     ...(historyRevision === undefined
       ? []
       : [
-          'a compaction deletes the old keys, so save them first: etcd-deploy snapshot save before.db',
+          `a compaction deletes the old keys, so save them first: ${suggest`snapshot save before.db`}`,
           `later restore from there, with --from before.db --revision ${historyRevision}`,
         ]),
-    'free space with etcd-deploy space --reclaim, or raise the setting quota-backend-bytes and run etcd-deploy up',
+    `free space with ${suggest`space --reclaim`}, or raise the setting quota-backend-bytes and run ${suggest`up`}`,
   ]
   const code = 'keys-exceed-quota'
   if (alarms.includes('NOSPACE'))

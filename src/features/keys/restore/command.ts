@@ -1,10 +1,10 @@
 import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { storedSuggestion, suggest } from '../../../base/suggest.ts'
 import { traitsOf } from '../../../engine/operation-traits.ts'
 import { AnotherRun } from '../../../engine/locks.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { checkUnfinished, unfinishedOperation } from '../../../preflight/unfinished.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
-import { namedInventory } from '../../../session/options.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
@@ -23,7 +23,7 @@ export function keysRestore(text: string, options: RestoreOptions): Promise<Exit
   return toExitCode(options, async () => {
     if (options.abort === true) {
       if (text !== '') throw usageError('--abort takes no prefix')
-      return withSession(about, options, (session) => withLocks(session, (locked) => giveUp(locked, options)))
+      return withSession(about, options, (session) => withLocks(session, giveUp))
     }
     const request = await requestOf(text, options)
     return withSession(about, options, (session) =>
@@ -77,23 +77,25 @@ async function restore(run: Run, request: Request): Promise<ExitCode> {
 }
 
 /** Finds the run that this command resumes, and warns of the others. */
-async function interruptedRun({ session, member, options }: Run, request: Request): Promise<UndoFile | undefined> {
+async function interruptedRun({ session, member }: Run, request: Request): Promise<UndoFile | undefined> {
   const files = await UndoFile.unfinished(session.state.snapshotFolder(), session.cluster.name)
   const undone = request.target.kind === 'undo' ? request.target.file.path : undefined
   const ours = files.filter(({ header, path }) => header.clusterId === member.clusterId && path !== undone)
   const own = ours.findLast(({ header }) => resumes(request, header, Date.now()))
-  const named = namedInventory(options)
   for (const file of ours.filter((each) => each !== own))
     session.emit({
       type: 'warning',
       message: `the restore of ${begunText(file)} is unfinished`,
-      next: [`resume it: ${file.header.command}${named}`, `or give it up: etcd-deploy keys restore --abort${named}`],
+      next: [
+        `resume it: ${suggest`${storedSuggestion(file.header.command)}`}`,
+        `or give it up: ${suggest`keys restore --abort`}`,
+      ],
     })
   return own
 }
 
 /** Shows the plan, checks it and asks. Returns false if there is nothing to do. */
-async function confirmed({ session, member, options }: Run, plan: Plan): Promise<boolean> {
+async function confirmed({ session, member }: Run, plan: Plan): Promise<boolean> {
   const { file, preview, leftOut, isResumed, historyRevision } = plan
   const { emit, cluster } = session
   const { origin } = file.header
@@ -102,7 +104,7 @@ async function confirmed({ session, member, options }: Run, plan: Plan): Promise
     if (!isResumed) emit({ type: 'note', message: `nothing to write, compared with ${origin}`, lines })
     return isResumed
   }
-  if (isResumed) lines.push(`  to give it up instead: etcd-deploy keys restore --abort${namedInventory(options)}`)
+  if (isResumed) lines.push(`  to give it up instead: ${suggest`keys restore --abort`}`)
   const heading = isResumed ? `resume the restore of ${begunText(file)}, to ${origin}` : `restore to ${origin}`
   const warnings = cautions(preview, limitsOf(member.observed)).map((line) => `  ! ${line}`)
   emit({ type: 'note', message: `${heading}:`, lines: [...lines, ...warnings] })
@@ -118,7 +120,7 @@ async function confirmed({ session, member, options }: Run, plan: Plan): Promise
   return true
 }
 
-async function giveUp(session: Session, options: RestoreOptions): Promise<ExitCode> {
+async function giveUp(session: Session): Promise<ExitCode> {
   const files = await UndoFile.unfinished(session.state.snapshotFolder(), session.cluster.name)
   if (files.length === 0) session.emit({ type: 'note', message: 'no restore of keys is unfinished' })
   for (const file of files) {
@@ -127,7 +129,7 @@ async function giveUp(session: Session, options: RestoreOptions): Promise<ExitCo
     session.emit({
       type: 'note',
       message,
-      lines: [`  ${undoCommand(file)}${namedInventory(options)}`],
+      lines: [`  ${undoCommand(file)}`],
       stateChanged: true,
     })
   }

@@ -1,11 +1,9 @@
 import { refusedError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { task } from '../../../engine/task.ts'
 import { timeText } from '../../../etcd/moment.ts'
-import { namedInventory } from '../../../session/options.ts'
 import { keyText } from '../key-text.ts'
-import { findPast, type Search } from '../past/find.ts'
-import { readPresent, sourceText } from '../../past/api.ts'
-import { selectionArguments } from '../selection.ts'
+import { findPast, readPresent, sourceText, type Search } from '../../past/api.ts'
 import { Preview } from './preview.ts'
 import type { Request, RestoreOptions } from './request.ts'
 import { nothingLeftOut, restoreSteps, undoSteps, type LeftOut } from './steps.ts'
@@ -24,10 +22,10 @@ export interface Plan {
 /** Compares the target with the present, and writes all values into a file. From then on, the restore needs no other source. */
 export async function newPlan(
   search: Search,
-  { command, typed, target }: Request,
+  { command, typed, target, prefix }: Request,
   options: RestoreOptions,
 ): Promise<Plan> {
-  const { session, member, prefix, range, newSpool } = search
+  const { session, member, range } = search
   const aim = target.kind === 'undo' ? ofThisCluster(target.file, member.clusterId) : await findPast(search, target)
   if ('source' in aim && aim.spool.index.keys.size === 0)
     session.emit({
@@ -35,7 +33,7 @@ export async function newPlan(
       message: `no such key existed at ${sourceText(aim.source)}`,
       next: [
         'check the prefix, in which * is no wildcard, and the moment, which must be before the deletion',
-        `to find the revision before it: etcd-deploy keys log${selectionArguments(search)}${namedInventory(options)}`,
+        `to find the revision before it: ${suggest`keys log ${search.args}`}`,
       ],
     })
   const [preview, leftOut] = [new Preview(), nothingLeftOut()]
@@ -50,7 +48,7 @@ export async function newPlan(
     exact: range.end === undefined,
   }
   const file = await task(session.emit, { id: 'compare', what: 'compare with the present keys' }, async () => {
-    const { spool: now } = await readPresent(member.kv, range, newSpool)
+    const { spool: now } = await readPresent(member.kv, search)
     const steps =
       aim instanceof UndoFile ? undoSteps(aim, now, leftOut) : restoreSteps({ old: aim.spool, now }, options, leftOut)
     return UndoFile.write(session.state.snapshotFolder(), header, preview.counting(steps), leftOut)
@@ -75,6 +73,6 @@ function ofThisCluster(file: UndoFile, clusterId: string): UndoFile {
   throw refusedError({
     message: `${file.path} belongs to another cluster, or this one was restored since then`,
     answered: `the file has the cluster ID ${file.header.clusterId}, and the cluster has ${clusterId}`,
-    next: `use the inventory of the cluster ${file.header.cluster}, or choose a moment: etcd-deploy keys log`,
+    next: `use the inventory of the cluster ${file.header.cluster}, or choose a moment: ${suggest`keys log`}`,
   })
 }

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path'
 
 import { usageError } from '../../../base/errors.ts'
-import { quoteIfNeeded } from '../../../base/quote.ts'
+import { suggest, suggestAsIs } from '../../../base/suggest.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import { isFile, neededMoment, type MomentOptions, type Wanted } from '../../past/api.ts'
-import { selectionArguments, selectionOf, type Selection } from '../selection.ts'
+import { selectionOf, type Selection } from '../selection.ts'
 import { UndoFile, type Header } from './undo-file.ts'
 
 export interface RestoreOptions extends CommonOptions, MomentOptions {
@@ -28,12 +28,8 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
   if (options.undo !== undefined) {
     if (text !== '') throw usageError('--undo takes no prefix: its file names the keys')
     const file = await UndoFile.read(options.undo)
-    return {
-      ...selectionOf(file.header.prefix, file.header),
-      command: undoCommand(file),
-      typed: undoCommand(file),
-      target: { kind: 'undo', file },
-    }
+    const command = suggestAsIs`keys restore --undo ${file.path}`
+    return { ...selectionOf(file.header.prefix, file.header), command, typed: command, target: { kind: 'undo', file } }
   }
   // An empty variable in a script must not select the whole cluster.
   if ((text === '') !== (options.all === true))
@@ -43,10 +39,10 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
   const commandAt = (at: string | undefined): string => {
     const values = Object.entries({ at, revision: options.revision, from })
     const words = [
-      ...values.flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag} ${quoteIfNeeded(value)}`])),
+      ...values.flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value])),
       ...(['all', 'overwrite', 'prune'] as const).flatMap((flag) => (options[flag] === true ? [`--${flag}`] : [])),
     ]
-    return `etcd-deploy keys restore${selectionArguments(selection)} ${words.join(' ')}`
+    return suggestAsIs`keys restore ${selection.args} ${words}`
   }
   const command = commandAt(target.kind === 'time' ? new Date(target.timeMs).toISOString() : undefined)
   return { ...selection, command, typed: commandAt(options.at), target }
@@ -58,5 +54,5 @@ export function resumes({ command, typed }: Request, header: Header, nowMs: numb
 }
 
 export function undoCommand({ path }: UndoFile): string {
-  return `etcd-deploy keys restore --undo ${quoteIfNeeded(path)}`
+  return suggest`keys restore --undo ${path}`
 }

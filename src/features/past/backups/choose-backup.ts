@@ -1,6 +1,6 @@
 import { suggest } from '../../../base/suggest.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
-import type { TimeMark } from '../../../etcd/moment.ts'
+import { backupLagMs, type TimeMark } from '../../../etcd/moment.ts'
 import type { BackupJson } from './backup-model.ts'
 import { withDrops } from './key-drop.ts'
 import { clockToleranceMs } from './parse-backups.ts'
@@ -20,9 +20,8 @@ export function newestGood(backups: readonly BackupJson[], clusterId = backups[0
   return backups.find((backup) => backup.clusterId === clusterId && backup.suspect === null)
 }
 
-/** The job reads the clock just before it asks for the snapshot, and rounds it down. */
 export function markOfBackup({ time, revision }: Pick<BackupJson, 'time' | 'revision'>): TimeMark {
-  return { timeMs: Date.parse(time) + 2000, revision }
+  return { timeMs: Date.parse(time) + backupLagMs, revision }
 }
 
 /** The warnings that a user must see before restoring this backup. `all`: the newest first. */

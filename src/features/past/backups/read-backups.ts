@@ -35,6 +35,11 @@ export async function readBackups(session: Warning): Promise<BackupJson[]> {
   return (await readListing(session)).backups
 }
 
+/** Returns undefined for a path. The names of backups begin with their time. */
+export function backupName(word: string): string | undefined {
+  return /^\d{4}-\d\d-\d\dT[^/]+$/.test(word) ? word.replace(/\.db$/, '') : undefined
+}
+
 export async function findBackup(session: Warning, name: string): Promise<BackupJson> {
   const { backups, unread } = await readListing(session)
   const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))

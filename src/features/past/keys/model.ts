@@ -1,4 +1,5 @@
 import { usageError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { KeySpool } from '../../../etcd/kv/spool.ts'
 import { momentOf, type Moment } from '../../../etcd/moment.ts'
 
@@ -39,7 +40,7 @@ export function wantedOf(options: MomentOptions): Wanted | undefined {
 export function neededMoment(options: MomentOptions): Wanted {
   const wanted = wantedOf(options)
   if (wanted !== undefined) return wanted
-  throw usageError('name a moment: --at TIME, --revision N or --from BACKUP', 'to find one: etcd-deploy keys log')
+  throw usageError('name a moment: --at TIME, --revision N or --from BACKUP', `to find one: ${suggest`keys log`}`)
 }
 
 export function sourceText({ kind, revision, name }: SourceJson): string {

@@ -3,8 +3,8 @@ import { rm } from 'node:fs/promises'
 import { resolve } from 'node:path'
 
 import { DeployError, exitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { task, type OnProgress } from '../../../engine/task.ts'
-import type { KeyRange } from '../../../etcd/kv/model.ts'
 import { bytesOf } from '../../../etcd/snapshot/file-bytes.ts'
 import { runJob } from '../../../etcd/snapshot/run-job.ts'
 import { compactedRevision } from '../../../etcd/snapshot/snapshot-contents.ts'
@@ -14,25 +14,19 @@ import type { Session } from '../../../session/session.ts'
 import { claimPart } from '../../../session/transfer/part-files.ts'
 import type { BackupJson } from '../backups/backup-model.ts'
 import { fetchBackup } from '../backups/fetch-backup.ts'
-import { findBackup } from '../backups/read-backups.ts'
+import { backupName, findBackup } from '../backups/read-backups.ts'
 import { unpackedSnapshot } from '../backups/unpack.ts'
 import type { Past, Wanted } from './model.ts'
 import { memberIdsIn } from './origin.ts'
-import type { NewSpool } from './spools.ts'
-
-export interface Reading {
-  range: KeyRange
-  newSpool: NewSpool
-}
+import type { Reading } from './spools.ts'
 
 type From = Extract<Wanted, { kind: 'from' }>
 
 /** The snapshot has no state of the wanted revision. */
 export class NotInSnapshot extends DeployError {}
 
-/** The names of backups begin with their time. */
 export function isFile({ from }: From): boolean {
-  return existsSync(from) || !/^\d{4}-\d\d-\d\dT[^/]+$/.test(from)
+  return existsSync(from) || backupName(from) === undefined
 }
 
 export async function readFrom(session: Session, wanted: From, reading: Reading): Promise<Past> {
@@ -82,7 +76,7 @@ export async function readBackup(
 async function readSnapshot(
   path: string,
   source: { kind: 'file' | 'backup'; name: string; revision: number | undefined },
-  { range, newSpool }: Reading,
+  { range, pattern, newSpool }: Reading,
   options: ReadOptions,
 ): Promise<Past> {
   const { revision: lastChange, totalSizeBytes: sizeBytes } = await snapshotStatus(path, options)
@@ -94,11 +88,11 @@ async function readSnapshot(
       throw new NotInSnapshot({
         code: 'moment-not-restorable',
         message: `${name} has the revisions ${oldest} to ${newest}, but not ${revision}`,
-        next: 'choose one of these, or another backup: etcd-deploy backup list',
+        next: `choose one of these, or another backup: ${suggest`backup list`}`,
         exitCode: exitCode.refused,
       })
     const spool = newSpool()
-    const input = { descriptor, sizeBytes, range: { range, revision, spool: spool.descriptor } }
+    const input = { descriptor, sizeBytes, range: { range, pattern, revision, spool: spool.descriptor } }
     spool.index = await runJob('range', input, { signal: options.signal })
     return {
       source: { ...source, revision, knownAt: null },

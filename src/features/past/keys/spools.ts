@@ -1,14 +1,41 @@
 import { randomBytes } from 'node:crypto'
 import { closeSync, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 
 import { DeployError } from '../../../base/errors.ts'
 import type { KvClient } from '../../../etcd/kv/client.ts'
 import { failedWith } from '../../../etcd/kv/errors.ts'
-import type { KeyRange } from '../../../etcd/kv/model.ts'
+import { isInSet, type KeyRange, type KeySet, type KeyValue } from '../../../etcd/kv/model.ts'
 import { KeySpool } from '../../../etcd/kv/spool.ts'
 
 export type NewSpool = () => KeySpool
+
+export interface Keys extends KeySet {
+  /** Finds smaller ranges that have all these keys at a revision, so that the member need not send the others. */
+  narrow?: (kv: KvClient, revision: number) => Promise<KeyRange[]>
+}
+
+export interface Reading extends Keys {
+  newSpool: NewSpool
+}
+
+/** Reads keys from the member, in no particular order. */
+export async function eachKey(
+  kv: KvClient,
+  keys: Keys,
+  options: { revision: number; keysOnly?: boolean },
+  take: (each: KeyValue) => void,
+): Promise<void> {
+  const limit = pLimit(4)
+  const read = async (range: KeyRange): Promise<void> => {
+    for await (const page of kv.pages(range, options)) for (const each of page) if (isInSet(keys, each.key)) take(each)
+  }
+  const ranges = (await keys.narrow?.(kv, options.revision)) ?? [keys.range]
+  // No read may outlast a failure, because the caller then closes its files.
+  for (const result of await Promise.allSettled(ranges.map((range) => limit(read, range))))
+    if (result.status === 'rejected') throw result.reason
+}
 
 /** The files of the spools have no names, so not even a killed run leaves values behind. */
 export async function withSpools<T>(folder: string, work: (newSpool: NewSpool) => Promise<T>): Promise<T> {
@@ -32,14 +59,10 @@ export async function withSpools<T>(folder: string, work: (newSpool: NewSpool) =
 }
 
 /** Returns undefined if etcd compacts the revision before the last page. */
-export async function readRevision(
-  kv: KvClient,
-  range: KeyRange,
-  revision: number,
-  spool: KeySpool,
-): Promise<KeySpool | undefined> {
+export async function readRevision(kv: KvClient, reading: Reading, revision: number): Promise<KeySpool | undefined> {
+  const spool = reading.newSpool()
   try {
-    for await (const page of kv.pages(range, { revision })) for (const each of page) spool.put(each)
+    await eachKey(kv, reading, { revision }, (each) => spool.put(each))
     return spool
   } catch (error) {
     if (failedWith(error, 'compacted')) return undefined
@@ -52,10 +75,10 @@ export interface Present {
   spool: KeySpool
 }
 
-export async function readPresent(kv: KvClient, range: KeyRange, newSpool: NewSpool): Promise<Present> {
+export async function readPresent(kv: KvClient, reading: Reading): Promise<Present> {
   for (let tries = 0; tries < 3; tries++) {
     const { revision } = await kv.head()
-    const spool = await readRevision(kv, range, revision, newSpool())
+    const spool = await readRevision(kv, reading, revision)
     if (spool !== undefined) return { revision, spool }
   }
   throw new DeployError({

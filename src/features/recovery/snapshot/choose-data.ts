@@ -1,18 +1,21 @@
 import { basename } from 'node:path'
 
-import { timeText } from '../../../etcd/moment.ts'
+import { timeText, type Moment } from '../../../etcd/moment.ts'
 import type { Session } from '../../../session/session.ts'
-import { type RestoredBy } from '../../backups/api.ts'
+import type { RestoredBy } from '../../backups/api.ts'
 import {
   archiveIn,
   archiveOnHosts,
   choosePoint,
+  eraAt,
   markOfBackup,
   newestGood,
   newestOf,
+  readEras,
   readListing,
   refuseUnknown,
   timeOf,
+  warnOfOtherEra,
   type Archive,
   type BackupJson,
   type Copies,
@@ -32,8 +35,11 @@ export async function chooseData(session: Session, choice: DataChoice): Promise<
   const archive = await open(session, choice)
   if (choice.name !== undefined) return choosePoint(session, archive, choice)
   const { backups } = archive
-  const clusterId = choice.clusterId?.toLowerCase() ?? (await clusterOfRerun(session, archive, choice))
-  const wantedId = clusterId ?? choice.presentId
+  const { moment, presentId } = choice
+  const clusterId =
+    choice.clusterId?.toLowerCase() ??
+    (await (moment ? clusterAt(session, archive, moment, presentId) : clusterOfRerun(session, archive, choice)))
+  const wantedId = clusterId ?? presentId
   const clusterIds = new Set(backups.map((backup) => backup.clusterId))
   await warnOfLoneJournals(session, archive, wantedId, choice.copies)
   if ((clusterIds.size > 1 || clusterId !== undefined) && !clusterIds.has(wantedId ?? '')) {
@@ -68,29 +74,38 @@ async function open(session: Session, { copies, name, clusterId }: DataChoice): 
   return archiveOnHosts(session, backups)
 }
 
+/** Returns the ID of the cluster that served at a moment, if it has a backup. */
+async function clusterAt(
+  session: Session,
+  archive: Archive,
+  moment: Moment,
+  presentId: string | undefined,
+): Promise<string | undefined> {
+  const eras = await readEras(session, archive, presentId === undefined ? undefined : { clusterId: presentId })
+  const era = eraAt(eras, moment, presentId)
+  // Copies without a description may be of any cluster.
+  if (era === undefined || era.backups.length === 0 || era.clusterId === '0') return undefined
+  warnOfOtherEra(session, era, eras.find(({ clusterId }) => clusterId === presentId) ?? eras.at(-1) ?? era)
+  return era.clusterId
+}
+
 /**
  * The backup at the end of a restore must not change what the same command restores. Returns the ID of the cluster from
- * which the newest one was restored, if the user asks for a moment before that restore, or repeats it before a later backup.
+ * which the newest one was restored, if the user repeats that restore before a later backup.
  */
 async function clusterOfRerun(session: Session, archive: Archive, choice: DataChoice): Promise<string | undefined> {
   const { backups } = archive
-  const { moment, presentId, restoring } = choice
+  const { presentId, restoring } = choice
   const own = backups.filter(({ clusterId }) => clusterId === (presentId ?? backups[0]?.clusterId))
   const first = own.find(({ restore }) => restore !== undefined)
   const source = backups.find(
     ({ clusterId, name }) => clusterId !== first?.clusterId && timeOf(name.slice(0, 20)) === first?.restore?.sourceTime,
   )
   if (restoring === undefined || first === undefined || source === undefined) return undefined
-  if (moment !== undefined) {
-    const isEarlier = (backup: BackupJson): boolean =>
-      moment.kind === 'time' ? moment.timeMs < Date.parse(backup.time) : moment.revision < backup.revision
-    if (!own.every(isEarlier)) return undefined
-  } else {
-    if (own.length > 1 || first.restore?.request !== requestOf(choice)) return undefined
-    // After a loss, the backup and the journal of the restored cluster are all that is left of its writes.
-    const hasWrites = async (): Promise<boolean> => (await reachOf(archive, first)).revision > first.revision
-    if (presentId === undefined ? await hasWrites() : !restoring.hasData) return undefined
-  }
+  if (own.length > 1 || first.restore?.request !== requestOf(choice)) return undefined
+  // After a loss, the backup and the journal of the restored cluster are all that is left of its writes.
+  const hasWrites = async (): Promise<boolean> => (await reachOf(archive, first)).revision > first.revision
+  if (presentId === undefined ? await hasWrites() : !restoring.hasData) return undefined
   session.emit({
     type: 'warning',
     message: `the cluster ${first.clusterId} was restored from the cluster ${source.clusterId}, so this command uses the same one`,

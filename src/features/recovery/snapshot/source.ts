@@ -5,7 +5,7 @@ import { usageError } from '../../../base/errors.ts'
 import { momentOf, type Moment } from '../../../etcd/moment.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '../../../etcd/snapshot/snapshot-status.ts'
 import type { Session } from '../../../session/session.ts'
-import { copiesIn, isLargeFile, readSnapshot, unpackedSnapshot, type Copies } from '../../past/api.ts'
+import { backupName, copiesIn, isLargeFile, readSnapshot, unpackedSnapshot, type Copies } from '../../past/api.ts'
 import { type Data } from '../restore/data.ts'
 
 export interface Source<Snapshot extends Data = Data> {
@@ -69,9 +69,4 @@ export async function withGiven<T>(
   } finally {
     await remove()
   }
-}
-
-/** The names of backups begin with their time. */
-function backupName(word: string): string | undefined {
-  return /^\d{4}-\d\d-\d\dT[^/]+$/.test(word) ? word.replace(/\.db$/, '') : undefined
 }

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { journalInFiles, openJournal } from '../../../../src/features/journal/api.ts'
+import { journalInFiles, openJournals } from '../../../../src/features/journal/api.ts'
 import { eventsIn } from '../../../../src/features/journal/read/contents.ts'
 import type { Script } from '../../../../src/host/host.ts'
 import type { Session } from '../../../../src/session/session.ts'
@@ -19,7 +19,7 @@ test('the times of a host with a slow clock count as later, and those of a fast 
   const emit = vi.fn<Session['emit']>()
   const connections = new Map([connection('slow', -90_000), connection('fast', 30_000)])
   const cluster = { service: { name: 'etcd' }, backup: { journalS: 60, directory: '/backups' } }
-  const journal = await openJournal({ cluster, connections, emit } as unknown as Session, 'a')
+  const journal = (await openJournals({ cluster, connections, emit } as unknown as Session))('a')
   const later = (timeMs: number): number => Math.round((timeMs / 1000 - savedS) / 30) * 30
   expect((await journal.marks()).map(({ timeMs }) => later(timeMs))).toEqual([90, 0])
   expect(journal.segments.map(({ toMs }) => later(toMs))).toEqual([90, 0])

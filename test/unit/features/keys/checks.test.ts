@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { baseFor } from '../../../../src/features/keys/past/archive.ts'
+import { baseFor } from '../../../../src/features/past/moments.ts'
 import { checkRoom, limitsOf } from '../../../../src/features/keys/restore/checks.ts'
 import { requestOf, resumes } from '../../../../src/features/keys/restore/request.ts'
 import type { Header } from '../../../../src/features/keys/restore/undo-file.ts'

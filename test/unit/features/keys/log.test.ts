@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { KvError } from '../../../../src/etcd/kv/errors.ts'
-import { allKeys, type KeyEvent } from '../../../../src/etcd/kv/model.ts'
+import type { KeyEvent } from '../../../../src/etcd/kv/model.ts'
 import { changesIn, mostTelling, withBursts } from '../../../../src/features/keys/log/changes.ts'
 import { changeJson } from '../../../../src/features/keys/log/command.ts'
-import { readChanges } from '../../../../src/features/keys/log/read.ts'
+import { readEvents } from '../../../../src/features/keys/log/read.ts'
 import { logText } from '../../../../src/features/keys/log/text.ts'
 import { colorsOf } from '../../../../src/ui/colors.ts'
 
@@ -60,7 +60,7 @@ test('the text has the times of the marks around a change, and the command for t
   const marks = [5, 6, 8].map((revision) => ({ revision, timeMs: new Date(2026, 2, 1, 14, revision).getTime() }))
   const changes = changesIn(events).map((change) => changeJson(change, marks))
   const log = { v: 1, type: 'keys-log', from: 2, to: 9, missing: [{ from: 2, to: 3 }], changes, notListed: 0 } as const
-  const text = logText({ ...log, missing: [...log.missing] }, ' /apisix/', await colorsOf('stdout'))
+  const text = logText({ ...log, missing: [...log.missing], restores: [] }, ['/apisix/'], await colorsOf('stdout'))
   expect(text).toMatch(/7 +2026-03-01 14:06:00–14:08:00 \S+ +.*deleted 1,204 keys !.* +6 +\/apisix\/\\x1b…/)
   expect(text).toMatch(/9 +after 2026-03-01 14:08:00/)
   expect(text).toContain('compacted the revisions 2 to 3')
@@ -89,6 +89,6 @@ test.each<[string, { from: number; compacted: number; spans: { from: number; to:
   }
   const asked: number[] = []
   const confirmStall = async (first: number): Promise<void> => void asked.push(first)
-  await readChanges({ kv: { events, range }, journal: { spans, events }, confirmStall }, allKeys, { from, to: 500_000 })
+  await readEvents({ kv: { events, range }, newest: 500_000, journal: { spans, events }, confirmStall }, { from, to: 500_000 }, () => {})
   expect(asked).toEqual(expected)
 })

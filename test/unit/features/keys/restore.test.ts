@@ -8,8 +8,9 @@ import { KvError } from '../../../../src/etcd/kv/errors.ts'
 import { prefixRange, type Write } from '../../../../src/etcd/kv/model.ts'
 import { diffOf, diffText } from '../../../../src/features/keys/diff.ts'
 import { parseMemberList } from '../../../../src/etcd/etcdctl-output.ts'
-import { readChanges } from '../../../../src/features/keys/log/read.ts'
-import type { Search } from '../../../../src/features/keys/past/find.ts'
+import { readTimeline } from '../../../../src/features/past/keys/timeline.ts'
+import { readEvents } from '../../../../src/features/keys/log/read.ts'
+import type { Search } from '../../../../src/features/past/keys/find.ts'
 import { readFile } from '../../../../src/features/past/keys/snapshot.ts'
 import { newPlan, resumedPlan, type Plan } from '../../../../src/features/keys/restore/plan.ts'
 import { requestOf, type RestoreOptions } from '../../../../src/features/keys/restore/request.ts'
@@ -52,11 +53,12 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     observed: ObservedState = reading().observed,
   ): Promise<Plan> {
     const state = { snapshotFolder: () => etcd.folder }
-    const session = { cluster: { name: 'test' }, state, signal, emit } as unknown as Session
+    const session = { cluster: { name: 'test' }, connections: new Map(), state, signal, emit } as unknown as Session
     const request = await requestOf(prefix, options)
-    const member: Search['member'] = { kv, observed, ...(await kv.head()) }
+    const head = await kv.head()
+    const member: Search['member'] = { kv, observed, ...head, timeline: () => readTimeline(session, head) }
     const made = await withSpools(etcd.folder, (newSpool) =>
-      newPlan({ ...request, session, options, member, newSpool }, request, options),
+      newPlan({ ...request, session, member, newSpool }, request, options),
     )
     await made.file.begin()
     return made
@@ -243,18 +245,16 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     const diff = await withSpools(etcd.folder, async (newSpool) => {
       const wanted = { kind: 'from', from: file, revision: undefined, skipHashCheck: false } as const
       const past = await readFile(wanted, { range, newSpool }, { onProgress() {} })
-      return diffOf(past, await readPresent(kv, range, newSpool), { limit: 9, values: true })
+      return diffOf(past, await readPresent(kv, { range, newSpool }), { limit: 9, values: true })
     })
     expect(diffText(diff)).toContain('changed  s/b\n  - \\x1b[2J\n  + new\n  + lines\n')
 
     const journal = { spans: [{ from: revision - 1, to: revision - 1 }], events: kv.events.bind(kv) }
-    const { changes, missing } = await readChanges({ kv, journal, confirmStall: async () => {} }, range, {
-      from: 2,
-      to: revision,
+    const types: string[] = []
+    const sources = { kv, newest: revision, journal, confirmStall: async () => {} }
+    const missing = await readEvents(sources, { from: 2, to: revision }, (events) => {
+      for (const { type, key } of events) if (key.includes('s/')) types.push(type)
     })
-    expect([changes.map(({ kind }) => kind), missing]).toEqual([
-      ['created', 'deleted', 'changed'],
-      [{ from: 2, to: compacted }],
-    ])
+    expect([types, missing]).toEqual([['put', 'delete', 'put'], [{ from: 2, to: compacted }]])
   })
 })

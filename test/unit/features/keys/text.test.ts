@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { encode } from '../../../../src/etcd/kv/protobuf.ts'
 import { keyFromText, keyText, valueText } from '../../../../src/features/keys/key-text.ts'
 import { isBeingDeleted, kubernetesObject } from '../../../../src/features/keys/kubernetes.ts'
-import { selectionArguments, selectionOf } from '../../../../src/features/keys/selection.ts'
+import { selectionOf } from '../../../../src/features/keys/selection.ts'
 
 const tricky = fc.constantFrom('\\', 'x', '41', ' ', '\n', '\x1b', '\u009b', '\u202e', 'ä', '\ufeff', '\u00a0')
 const bytes = fc
@@ -28,8 +28,8 @@ test('readable keys stay as they are', () => {
   expect(keyText(Buffer.from(String.raw`/städte/a b\c`))).toBe(String.raw`/städte/a b\c`)
 })
 
-test('a suggested command quotes the prefix', () => {
-  expect(selectionArguments(selectionOf('-a $b', { exact: true }))).toBe(String.raw` '\x2da $b' --exact`)
+test('a suggested command does not take the prefix for an option', () => {
+  expect(selectionOf('-a $b', { exact: true }).args).toEqual([String.raw`\x2da $b`, '--exact'])
 })
 
 const text = (value: string): Buffer => Buffer.from(value)

@@ -74,6 +74,12 @@ test.each<[string, Partial<PointChoice>]>([
   })
 })
 
+test('a time in a gap names the gap, and a revision gets its time', async () => {
+  expect((await chosen(time(4.5))).said).toContain('gap from revision 241 to 300')
+  expect((await chosen(time(3.5))).said).not.toContain('gap')
+  expect((await chosen(revision(200))).said).toMatch(/revision 200 .* 03:00:00–04:00:00/)
+})
+
 test('an earlier backup replaces a damaged copy, and the writes beyond the gap are named', async () => {
   expect(await chosen({}, { damaged: 'at-6' })).toEqual({
     point: 'at-1 240',

@@ -38,7 +38,8 @@ async function chosen(files: Record<string, string>, choice: Partial<DataChoice>
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text)
   const warnings: string[] = []
   const emit = (event: RunEvent): void => void (event.type === 'warning' && warnings.push(event.message))
-  const session = { cluster: of, connections: new Map(), emit, signal: new AbortController().signal }
+  const state = { openPki: () => Promise.resolve(undefined) }
+  const session = { cluster: of, state, connections: new Map(), emit, signal: new AbortController().signal }
   const given = { moment: undefined, journal: true, copies: copiesIn(directory), ...choice }
   const result = await chooseData(session as unknown as Session, given).then(
     ({ backup: { clusterId, revision }, replay }) => `${clusterId} ${replay?.revision ?? revision}`,
@@ -52,6 +53,7 @@ test.each<[string, Record<string, string>, Partial<DataChoice>, RegExp]>([
   ['a rerun chooses the same source', written, serving, /^aa 10\n.*was restored from/],
   ['a rerun after down chooses the same source', restored, ended, /^aa 10/],
   ['an earlier moment is of the earlier cluster', later, { ...serving, moment: { kind: 'revision', revision: 10 } }, /^aa 10/],
+  ['snapshot test finds the same cluster', later, { presentId: 'bb', moment: { kind: 'time', timeMs: Date.UTC(2026, 0, 1, 2) } }, /^aa 10\n.*an earlier cluster/],
   ['a later moment is of the restored cluster', written, { ...serving, moment: { kind: 'revision', revision: 1005 } }, /^bb 1005$/],
   ['a later backup ends the time for a rerun', later, serving, /^bb 1010$/],
   ['another request is no rerun', restored, { ...serving, journal: false }, /^bb 1000$/],
