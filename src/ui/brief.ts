@@ -1,94 +1,71 @@
 import type { RunEvent } from '../engine/events.ts'
-import { durationText } from './units.ts'
-
-type Planned = Extract<RunEvent, { type: 'wave' }>['changes'][number]
+import { showsDiffs } from './phrases.ts'
 
 /** Decides what a log shows without `--verbose`. */
 export interface Brief {
   /** `lines` sum up earlier events, and come first. `isShown`: the event itself gets a line. */
   read(event: RunEvent): { lines: string[]; isShown: boolean }
-  /** Returns the lines of finished changes that still wait for other hosts. */
+  /** Sums up the finished work that no line has named yet. */
   rest(): string[]
 }
 
-/** The same change for the same reason on several hosts of one wave. */
-interface Group {
+/** A finished change, or a task of the controller, which has no host. */
+interface Done {
+  host?: string
   what: string
-  why: string
-  changes: Planned[]
-  /** The durations of the changes that are done and not printed yet, by their IDs. */
-  done: Map<string, number>
-  open: number
 }
 
+/** The columns in which a line lists finished work. It only counts the rest. */
+const listWidth = 72
+
 /**
- * A change that stops a member or has a diff is shown from its beginning. Every other change gets one line when it is done on all its hosts.
- * Failures, warnings and notes are always shown at once.
+ * Stages, notes, warnings, failures and changes that stop a member are shown at once. The work between them is summed
+ * up in one line for each set of hosts. After a failure, and for changes that no stage describes, that line is complete.
  */
 export function brief(): Brief {
-  let groups = new Map<string, Group>()
+  const done: Done[] = []
   const announced = new Set<string>()
+  let withDiffs = false
+  let isInStage = false
+  let openChanges = 0
 
-  function rest(): string[] {
-    return [...new Set(groups.values())].flatMap(takeLine)
+  function isShown(event: RunEvent): boolean {
+    if (event.type === 'change-begin') return event.takesDown !== undefined || (withDiffs && event.diff !== undefined)
+    if (event.type === 'observe-end') return event.hosts.some(({ reached }) => !reached)
+    if ('outcome' in event) return event.outcome === 'failed' || event.outcome === 'paused'
+    return ['run-begin', 'run-end', 'stage-begin', 'warning', 'note', 'pause', 'error'].includes(event.type)
   }
 
-  function afterChange({
-    id,
-    outcome,
-    durationMs,
-  }: Extract<RunEvent, { type: 'change-end' }>): ReturnType<Brief['read']> {
-    const group = groups.get(id)
-    const isAnnounced = announced.delete(id)
-    if (group === undefined || outcome === 'failed') return { lines: rest(), isShown: true }
-    group.open -= 1
-    if (!isAnnounced) group.done.set(id, durationMs)
-    return { lines: group.open === 0 ? takeLine(group) : [], isShown: isAnnounced }
+  function take(width: number): string[] {
+    return linesOf(done.splice(0), width)
+  }
+
+  function linesBefore(event: RunEvent): string[] {
+    const hasFailed = event.type === 'error' || ('outcome' in event && event.outcome === 'failed')
+    if (hasFailed || (event.type === 'change-end' && !isInStage && openChanges <= 0)) return take(Infinity)
+    return isShown(event) || event.type === 'stage-end' ? take(listWidth) : []
   }
 
   return {
-    rest,
+    rest: () => take(Infinity),
     read(event) {
-      if (event.type === 'change-end') return afterChange(event)
-      if (event.type === 'change-begin') {
-        if (event.takesDown !== undefined || event.diff !== undefined || !groups.has(event.id)) announced.add(event.id)
-        return { lines: [], isShown: announced.has(event.id) }
-      }
-      const lines = ['wave', 'stage-end', 'error', 'run-end'].includes(event.type) ? rest() : []
-      if (event.type === 'wave') groups = groupsOf(event.changes)
-      return { lines, isShown: !isDetail(event) }
+      if (event.type === 'run-begin') withDiffs = showsDiffs(event.command)
+      if (event.type === 'stage-begin' || event.type === 'stage-end') isInStage = event.type === 'stage-begin'
+      if (event.type === 'wave') openChanges = event.changes.length
+      if (event.type === 'change-end') openChanges -= 1
+      if (event.type === 'change-begin' && isShown(event)) announced.add(event.id)
+      if ('outcome' in event && event.outcome === 'done' && !announced.delete(event.id)) done.push(event)
+      return { lines: linesBefore(event), isShown: isShown(event) }
     },
   }
 }
 
-function isDetail(event: RunEvent): boolean {
-  if (event.type === 'observe-end') return event.hosts.every(({ reached }) => reached)
-  if (event.type === 'stage-end') return event.outcome === 'reached'
-  return ['observe-begin', 'lock-taken', 'lock-released', 'wave', 'task-begin', 'command'].includes(event.type)
-}
-
-/** Returns the group of each change by its ID. */
-function groupsOf(all: readonly Planned[]): Map<string, Group> {
-  const same = Map.groupBy(all, ({ what, why }) => `${what}\n${reasonOf(why)}`)
-  return new Map(
-    [...same.values()].flatMap((changes) => {
-      const { what = '', why = '' } = changes[0] ?? {}
-      const group: Group = { what, why: reasonOf(why), changes, done: new Map(), open: changes.length }
-      return changes.map(({ id }) => [id, group] as const)
-    }),
-  )
-}
-
-/** A list of missing files only repeats what the change creates. */
-function reasonOf(why: string): string {
-  const isList = why.endsWith(' missing') && why.split(', ').every((part) => /^(\S+ )?\S+( missing)?$/.test(part))
-  return isList ? '' : ` (${why})`
-}
-
-function takeLine({ what, why, changes, done }: Group): string[] {
-  if (done.size === 0) return []
-  const hosts = new Set(changes.filter(({ id }) => done.has(id)).map(({ host }) => host))
-  const longestMs = Math.max(...done.values())
-  done.clear()
-  return [`${[...hosts].join(', ')}: ${what}${why}: done in ${durationText(longestMs)}`]
+function linesOf(done: readonly Done[], width: number): string[] {
+  const hostsOf = (what: string): string =>
+    [...new Set(done.flatMap((each) => (each.what === what ? (each.host ?? []) : [])))].toSorted().join(', ')
+  return [...Map.groupBy(new Set(done.map(({ what }) => what)), hostsOf)].map(([hosts, all]) => {
+    const listed = all.filter((_, index) => index === 0 || all.slice(0, index + 1).join('; ').length <= width)
+    const more = listed.length < all.length ? `; and ${all.length - listed.length} more` : ''
+    return `done${hosts === '' ? '' : ` on ${hosts}`}: ${listed.join('; ')}${more}`
+  })
 }

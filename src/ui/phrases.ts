@@ -8,6 +8,11 @@ export function asksForChanges(command: string): boolean {
   return command === '' || commandTraits(command).kind !== 'reads'
 }
 
+/** Whether the diffs of changes are shown without `--verbose`. */
+export function showsDiffs(command: string): boolean {
+  return command !== '' && commandTraits(command).showsDiffs === true
+}
+
 /** Describes an event in one line. Returns undefined for events that are only for programs. */
 export function phraseOf(event: RunEvent): string | undefined {
   switch (event.type) {

@@ -2,7 +2,7 @@ import type { RunEvent } from '../engine/events.ts'
 import { brief } from './brief.ts'
 import type { Colors } from './colors.ts'
 import { diffLines, diffPrinter } from './diff.ts'
-import { adviceOf, asksForChanges, phraseOf } from './phrases.ts'
+import { adviceOf, asksForChanges, phraseOf, showsDiffs } from './phrases.ts'
 import type { Renderer } from './renderer.ts'
 import { summaryLines } from './summary.ts'
 import { clean, cleanLine, remarkLine } from './text.ts'
@@ -14,12 +14,13 @@ type Progress = Extract<RunEvent, { type: 'progress' }>
 /** A task or change that is running. */
 interface Step {
   name: string | undefined
+  host?: string
   begunMs: number
   /** When its next line is due. */
   dueMs: number
   /** The state that was printed last. */
   state?: string | undefined
-  /** Its beginning was not printed, so its states matter only if it takes long. */
+  /** Its states are printed only when a line is due. */
   isQuiet?: boolean
   /** The last state that was not printed for that reason. */
   heldState?: string | undefined
@@ -51,13 +52,13 @@ export function plainRenderer(
     write(`${colors.dim(time)} ${text}\n`)
   }
 
-  /** Always shows a new state. Shows bytes and changed numbers within a state first after five seconds, then every ten. */
+  /** Shows progress first after five seconds, then every ten. A new state is shown at once, unless the step is quiet. */
   function printProgress(event: Progress): void {
     const { id, state, done, total } = event
     const step = steps.get(id) ?? begun()
     steps.set(id, step)
     if (done !== undefined) step.amount = { done, total, ...sinceOf(step.amount, event, now()) }
-    const isHeld = step.isQuiet === true && now() < step.begunMs + firstMs
+    const isHeld = step.isQuiet === true && now() < step.dueMs
     step.heldState = isHeld ? (state ?? step.heldState) : undefined
     if (isHeld) return
     const hasNewWords = state !== undefined && wordsIn(state) !== wordsIn(step.state ?? '')
@@ -70,6 +71,10 @@ export function plainRenderer(
     print(colors.dim(cleanLine(`${phraseOf(event)}${left === undefined ? '' : `, ${secondsText(left)} left`}`)))
   }
 
+  function printRest(): void {
+    for (const line of filter?.rest() ?? []) print(remarkLine(line))
+  }
+
   function begun(name?: string): Step {
     return { name, begunMs: now(), dueMs: now() + firstMs }
   }
@@ -78,16 +83,25 @@ export function plainRenderer(
   function printSilentSteps(): void {
     for (const step of steps.values()) {
       if (step.name === undefined || now() < step.dueMs + graceMs) continue
-      step.dueMs = now() + everyMs
-      const state = step.heldState === undefined ? '' : `: ${step.heldState}`
-      print(colors.dim(cleanLine(`${step.name}: still running after ${secondsText(now() - step.begunMs)}${state}`)))
+      const same = [...steps.values()].filter(
+        ({ name, heldState }) => name === step.name && heldState === step.heldState,
+      )
+      for (const each of same) each.dueMs = now() + everyMs
+      const hosts = same.flatMap(({ host }) => host ?? []).toSorted()
+      const parts = [
+        hosts.join(', '),
+        step.name,
+        `still running after ${secondsText(now() - step.begunMs)}`,
+        step.heldState,
+      ]
+      print(colors.dim(cleanLine(parts.filter(Boolean).join(': '))))
     }
   }
 
   return {
     emit(event) {
       const { lines: earlier = [], isShown = true } = filter?.read(event) ?? {}
-      for (const line of earlier) print(cleanLine(line))
+      for (const line of earlier) print(remarkLine(line))
       if (event.type === 'run-begin') command = event.command
       if (event.type === 'run-end') {
         if (asksForChanges(command)) for (const line of summaryLines(event.exitCode, event.summary, colors)) print(line)
@@ -96,7 +110,7 @@ export function plainRenderer(
       if (event.type === 'progress') return printProgress(event)
       if (event.type === 'task-begin') steps.set(event.id, begun(event.what))
       if (event.type === 'change-begin')
-        steps.set(event.id, { ...begun(`${event.host}: ${event.what}`), isQuiet: !isShown })
+        steps.set(event.id, { ...begun(event.what), host: event.host, isQuiet: !verbose })
       if (event.type === 'task-end' || event.type === 'change-end') steps.delete(event.id)
       if (event.type === 'observe-begin') steps.set(reading, begun(phraseOf(event)))
       if (event.type === 'observe-end' || event.type === 'error') steps.delete(reading)
@@ -106,7 +120,7 @@ export function plainRenderer(
       print(colored(event, remarkLine(phrase), colors))
       for (const line of adviceOf(event)) write(`${line}\n`)
       const lines =
-        event.type === 'change-begin'
+        event.type === 'change-begin' && (verbose || showsDiffs(command))
           ? printDiffs([event])
           : event.type === 'note' && event.diff !== undefined
             ? diffLines(event.diff, colors, 200)
@@ -114,10 +128,13 @@ export function plainRenderer(
       for (const line of lines) write(`  ${line}\n`)
       if (event.type === 'note') for (const line of event.lines ?? []) write(`${clean(line)}\n`)
     },
-    aside: (work) => work(),
+    aside(work) {
+      printRest()
+      return work()
+    },
     async close() {
       clearInterval(timer)
-      for (const line of filter?.rest() ?? []) print(cleanLine(line))
+      printRest()
     },
   }
 }

@@ -1,7 +1,7 @@
 import type { RunEvent } from '../../engine/events.ts'
 import type { Colors } from '../colors.ts'
 import { diffLines, diffPrinter } from '../diff.ts'
-import { asksForChanges } from '../phrases.ts'
+import { asksForChanges, showsDiffs } from '../phrases.ts'
 import type { Renderer } from '../renderer.ts'
 import { summaryLines } from '../summary.ts'
 import { clean, cleanLine } from '../text.ts'
@@ -74,7 +74,7 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
         return print(asksForChanges(command) ? ['', ...summaryLines(event.exitCode, event.summary, colors)] : [])
       case 'change-begin':
         updateBlock(block, event, nowMs)
-        if (event.diff === undefined) return
+        if (event.diff === undefined || !showsDiffs(command)) return
         return print([`${colors.bold(cleanLine(event.host))} ${cleanLine(event.what)}`, ...printDiffs([event]), ''])
       case 'note':
         if (event.lines !== undefined) return print([cleanLine(event.message), ...event.lines.map(clean), ''])

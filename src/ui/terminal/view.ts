@@ -12,10 +12,26 @@ export function view(block: Block, screen: Screen): string[] {
   const width = Math.max(20, Math.min(maxWidth, screen.columns - 1))
   const draw: Draw = { ...screen, width }
   const body =
-    block.stage === undefined ? block.lines.flatMap((line) => lineRows(line, 0, draw)) : stageRows(block, draw)
+    block.stage === undefined
+      ? (screen.isLast ? withTasksJoined(block.lines) : block.lines).flatMap((line) => lineRows(line, 0, draw))
+      : stageRows(block, draw)
   const remarks = block.remarks.flatMap((remark) => remarkRows(remark, block.stage === undefined ? 0 : 1, draw))
   const all = [...body, ...remarks]
   return screen.isLast ? all : fitHeight(all, screen.rows - 1, draw)
+}
+
+/** Successful tasks share one line, which also stands for the reading of the hosts before them. */
+function withTasksJoined(lines: readonly Line[]): readonly Line[] {
+  const done = lines.filter(({ kind, outcome }) => kind !== 'wave' && outcome === 'done')
+  const tasks = done.filter(({ kind }) => kind === 'task')
+  const [first, last] = [tasks[0], tasks.at(-1)]
+  if (first === undefined || last === undefined || first === last) return lines
+  const { progress: _, ...joined } = {
+    ...last,
+    startedAtMs: first.startedAtMs ?? 0,
+    title: tasks.map(({ title }) => title).join(', '),
+  }
+  return lines.flatMap((line) => (line === last ? [joined] : done.includes(line) ? [] : [line]))
 }
 
 function stageRows(block: Block, draw: Draw): string[] {

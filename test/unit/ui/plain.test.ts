@@ -115,14 +115,25 @@ test('a step without progress is shown as running until it ends', () => {
   vi.advanceTimersByTime(20_000)
   renderer.emit({ type: 'task-end', id: 't', what: 'compare', outcome: 'done', durationMs: 20_000 })
   vi.advanceTimersByTime(60_000)
-  expect(text).toBe('compare: still running after 7 s\ncompare: still running after 19 s\ncompare: done in 20 s\n')
+  void renderer.close()
+  expect(text).toBe('compare: still running after 7 s\ncompare: still running after 19 s\ndone: compare\n')
 })
 
-test('a diff is shown below its change', () => {
-  const lines = play([
-    { type: 'change-begin', id: 'c', host: 'node1', what: 'write etcd.env', why: 'differs', diff: '-a\n+b\n' },
-  ])
-  expect(lines.slice(1)).toEqual(['  -a', '  +b'])
+test.each([
+  ['up', false, []],
+  ['up', true, ['  -a', '  +b']],
+  ['run chrony', false, ['  -a', '  +b']],
+])('of a diff, %s with verbose %s shows %j', (command, verbose, shown) => {
+  const change = { id: 'c', host: 'node1', what: 'restart', why: 'differs', takesDown: 'node1', diff: '-a\n+b\n' }
+  expect(
+    play(
+      [
+        { ...begin, command },
+        { type: 'change-begin', ...change },
+      ],
+      verbose,
+    ).slice(2),
+  ).toEqual(shown)
 })
 
 test('commands are shown only with --verbose', () => {
@@ -175,8 +186,7 @@ test('a log has one line for the same change on all hosts, and the details only 
   ]
   expect(withoutTime(play(events))).toEqual([
     'stage: files',
-    'node1, node2, node3: push etcd: done in 0.3 s',
-    'node1, node2, node3: install certificates (they expire in 3 days): done in 0.6 s',
+    'done on node1, node2, node3: push etcd; install certificates',
   ])
   text = ''
   const all = withoutTime(play(events, true))
@@ -184,10 +194,17 @@ test('a log has one line for the same change on all hosts, and the details only 
   expect(all).toContain(`node2: push etcd (${push.why})`)
 })
 
-test('a reason stays if it says more than that files are missing', () => {
-  const why = '/etc/etcd has mode 777 instead of 750, /etc/etcd/tls missing'
-  const { wave, ran } = waveOf({ what: 'create directories', why })
-  expect(play([wave, ...ran.flat()]).join()).toContain(why)
+test('a long list of changes is cut only if their stage has succeeded', () => {
+  const { wave, ran } = waveOf(...Array.from({ length: 20 }, (_, index) => ({ what: `change ${index}`, why: '' })))
+  const inStage = (outcome: 'reached' | 'failed'): RunEvent[] => [
+    { type: 'stage-begin', stage: 'files' },
+    wave,
+    ...ran.flat(),
+    { type: 'stage-end', stage: 'files', outcome },
+  ]
+  expect(play(inStage('reached')).at(-1)).toMatch(/change 6; and 13 more$/)
+  expect(play(inStage('failed')).at(-2)).toMatch(/change 19$/)
+  expect(play([wave, ...ran.flat()]).at(-1)).toMatch(/change 19$/)
 })
 
 test('after a failure, the log names only the hosts on which the change is done', () => {
@@ -202,14 +219,14 @@ test('after a failure, the log names only the hosts on which the change is done'
   }
   const end: RunEvent = { type: 'stage-end', stage: 'files', outcome: 'failed' }
   expect(withoutTime(play([wave, ...(ran[0] ?? []), failed, ...(ran[2] ?? []), end]))).toEqual([
-    'node1: push etcd: done in 0.1 s',
+    'done on node1: push etcd',
     'node2: push etcd: failed after 0.2 s',
-    'node3: push etcd: done in 0.3 s',
+    'done on node3: push etcd',
     'stage failed: files',
   ])
 })
 
-test('a change that stops a member is shown from its beginning, with its states', () => {
+test('a change that stops a member has one line, at its beginning', () => {
   const change = { id: 'r', host: 'node1', what: 'restart' }
   const planned = { ...change, why: 'a setting differs', takesDown: 'node1' }
   const lines = play([
@@ -218,11 +235,7 @@ test('a change that stops a member is shown from its beginning, with its states'
     { type: 'progress', ...change, state: 'stopping' },
     { type: 'change-end', ...change, outcome: 'done', durationMs: 900 },
   ])
-  expect(withoutTime(lines)).toEqual([
-    'node1: restart (a setting differs), takes node1 down temporarily',
-    'node1: restart: stopping',
-    'node1: restart: done in 0.9 s',
-  ])
+  expect(withoutTime(lines)).toEqual(['node1: restart (a setting differs), takes node1 down temporarily'])
 })
 
 test('a log shows what a slow change or a slow reading waits for', () => {
@@ -233,7 +246,9 @@ test('a log shows what a slow change or a slow reading waits for', () => {
   vi.advanceTimersByTime(8000)
   renderer.emit({ type: 'observe-end', hosts: [] })
   const { wave, ran } = waveOf(push)
-  for (const event of [wave, ...(ran[0] ?? []).slice(0, 2)]) renderer.emit(event)
+  for (const event of [wave, ...ran.flatMap((events) => events.slice(0, 2))]) renderer.emit(event)
   vi.advanceTimersByTime(8000)
-  expect(text).toBe('reading node1: still running after 7 s\nnode1: push etcd: still running after 7 s: working\n')
+  expect(text).toBe(
+    'reading node1: still running after 7 s\nnode1, node2, node3: push etcd: still running after 7 s: working\n',
+  )
 })

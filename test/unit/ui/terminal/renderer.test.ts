@@ -74,11 +74,14 @@ test('after a run, its heading, stages and summary remain, and the cursor is vis
   expect(written.lastIndexOf('\u001b[?25h')).toBeGreaterThan(written.lastIndexOf('\u001b[?25l'))
 })
 
-test('the same diff of several hosts is shown once, above the live view', async () => {
+test.each([
+  ['run chrony', ['-QUOTA=2', '+QUOTA=8']],
+  ['member add', []],
+])('of the same diff on several hosts, %s shows %j', async (command, shown) => {
   const diff = '-QUOTA=2\n+QUOTA=8\n'
   const other = { id: 'c2', host: 'node2', what: 'write unit' }
   play(
-    begin,
+    { ...begin, command },
     { type: 'stage-begin', stage: 'Files' },
     {
       type: 'wave',
@@ -93,8 +96,7 @@ test('the same diff of several hosts is shown once, above the live view', async 
     { type: 'stage-end', stage: 'Files', outcome: 'failed' },
   )
   const lines = await screen()
-  expect(lines.slice(1, 4)).toEqual(['node1 write unit', '-QUOTA=2', '+QUOTA=8'])
-  expect(lines.filter((line) => line === '+QUOTA=8')).toHaveLength(1)
+  expect(lines.filter((line) => line.includes('QUOTA'))).toEqual(shown)
 })
 
 test('the live view is hidden during a question', async () => {

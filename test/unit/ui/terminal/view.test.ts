@@ -255,3 +255,15 @@ describe('the live view', () => {
     expect(texts()).toEqual(['⠋ a b'])
   })
 })
+
+test('finished tasks share one line, and a failed one keeps its own', () => {
+  for (const [id, outcome] of [
+    ['test', 'done'],
+    ['save', 'done'],
+    ['copy', 'failed'],
+  ] as const) {
+    at(nowMs, { type: 'task-begin', id, what: id })
+    at(nowMs + 1000, { type: 'task-end', id, what: id, outcome, durationMs: 1000 })
+  }
+  expect(texts({ isLast: true })).toEqual(['✔ test, save | 2.0 s', '✖ copy | 1.0 s'])
+})
