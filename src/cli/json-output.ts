@@ -5,6 +5,7 @@ import type { CertificatesJson } from '../features/certificates/certs/list-json.
 import type { CheckJson } from '../features/check/model.ts'
 import type { EndpointsJson } from '../features/clients/endpoints/command.ts'
 import type { InitJson } from '../features/cluster/init/command.ts'
+import type { DiagnosisJson } from '../features/diagnose/model.ts'
 import type { HistoryJson } from '../features/history/command.ts'
 import type { KeysDiffJson } from '../features/keys/diff.ts'
 import type { KeyJson } from '../features/keys/get.ts'
@@ -46,6 +47,8 @@ export interface JsonOutput {
   'snapshot-status': SnapshotStatusJson | ErrorLine
   /** A line of `check`. */
   check: CheckJson | ErrorLine
+  /** A line of `diagnose`. */
+  diagnose: DiagnosisJson | ErrorLine
   /** A line of `init`. */
   init: InitJson | ErrorLine
   /** A line of `adopt`. */

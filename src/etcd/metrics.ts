@@ -28,12 +28,7 @@ export function parseMetrics(text: string): MemberMetrics | undefined {
   const samples = new Map<string, number>()
   const activePeers = new Map<string, number>()
   const buckets = new Map<string, Histogram['buckets']>([fsync, commit].map((name) => [`${name}_bucket`, []]))
-  for (const line of text.split('\n')) {
-    const match = /^([a-z_]+)(?:\{(.*)\})? (\S+)$/.exec(line.trimEnd())
-    if (match === null) continue
-    const [, name = '', labels, value] = match
-    const number = Number(value)
-    if (!Number.isFinite(number)) continue
+  for (const { name, labels, number } of metricLines(text)) {
     if (labels === undefined) samples.set(name, number)
     const remote = name === 'etcd_network_active_peers' ? /\bRemote="([\da-f]+)"/.exec(labels ?? '')?.[1] : undefined
     if (remote !== undefined) activePeers.set(remote, number)
@@ -58,6 +53,13 @@ export function parseMetrics(text: string): MemberMetrics | undefined {
     dbSizeInUseBytes: samples.get('etcd_mvcc_db_total_size_in_use_in_bytes'),
     disk: samples.has(`${fsync}_sum`) ? { fsync: histogram(fsync), commit: histogram(commit) } : undefined,
   }
+}
+
+export function metricLines(text: string): { name: string; labels: string | undefined; number: number }[] {
+  return text.split('\n').flatMap((line) => {
+    const [, name = '', labels, value] = /^([a-z_]+)(?:\{(.*)\})? (\S+)$/.exec(line.trimEnd()) ?? []
+    return Number.isFinite(Number(value)) ? [{ name, labels, number: Number(value) }] : []
+  })
 }
 
 const fsync = 'etcd_disk_wal_fsync_duration_seconds'

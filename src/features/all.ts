@@ -7,6 +7,7 @@ import { certificates } from './certificates/feature.ts'
 import { check } from './check/feature.ts'
 import { clients } from './clients/feature.ts'
 import { cluster } from './cluster/feature.ts'
+import { diagnose } from './diagnose/feature.ts'
 import { exec } from './exec/feature.ts'
 import { history } from './history/feature.ts'
 import { journal } from './journal/feature.ts'
@@ -37,6 +38,7 @@ export const allFeatures: readonly Feature[] = [
   state,
   space,
   check,
+  diagnose,
   monitoring,
   maintain,
   history,

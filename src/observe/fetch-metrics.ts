@@ -6,8 +6,12 @@ import { gunzipSync } from 'node:zlib'
 import { parseMetrics, type MemberMetrics } from '../etcd/metrics.ts'
 import { request } from './http-request.ts'
 
-/** Sends `GET /metrics` over an existing connection. Compression makes the answer ten times smaller. */
 export async function fetchMetrics(socket: Duplex, signal: AbortSignal): Promise<MemberMetrics | undefined> {
+  return parseMetrics(await fetchMetricsText(socket, signal))
+}
+
+/** Sends `GET /metrics` over an existing connection. Compression makes the answer ten times smaller. */
+export async function fetchMetricsText(socket: Duplex, signal: AbortSignal): Promise<string> {
   const asked = request({
     createConnection: () => socket,
     path: '/metrics',
@@ -21,12 +25,9 @@ export async function fetchMetrics(socket: Duplex, signal: AbortSignal): Promise
     throw new Error('/metrics answered with status 421; add localhost to the setting host-whitelist')
   if (answer.statusCode !== 200) throw new Error(`/metrics answered with status ${answer.statusCode}`)
   const body = await readAll(answer)
-  return parseMetrics(
-    (answer.headers['content-encoding'] === 'gzip'
-      ? gunzipSync(body, { maxOutputLength: limitBytes })
-      : body
-    ).toString(),
-  )
+  return (
+    answer.headers['content-encoding'] === 'gzip' ? gunzipSync(body, { maxOutputLength: limitBytes }) : body
+  ).toString()
 }
 
 const limitBytes = 16 * 2 ** 20

@@ -33,14 +33,21 @@ export function history(options: CommonOptions & { last: number }): Promise<Exit
   })
 }
 
-async function readHistories(session: Session): Promise<{ outputs: string[]; failures: Map<string, DeployError> }> {
+export async function readHistories(
+  session: Session,
+  limitMs?: number,
+): Promise<{ outputs: string[]; failures: Map<string, DeployError> }> {
   const { cluster, connections, fence, signal, timeoutMs } = { ...session, ...contextOf(session) }
   const script = { text: readHistory, args: [historyPath(cluster), fence.dir] }
   const what = 'read the history'
   const failures = new Map<string, DeployError>()
   const read = cluster.nodes.map(async ({ name }) => {
     try {
-      const result = await runScript(hostOf(connections, name), script, { what, signal, timeoutMs: timeoutMs(name) })
+      const result = await runScript(hostOf(connections, name), script, {
+        what,
+        signal,
+        timeoutMs: limitMs ?? timeoutMs(name),
+      })
       if (result.code !== 0) throw new DeployError(scriptFailure(name, what, result))
       return [result.stdout]
     } catch (error) {

@@ -24,8 +24,8 @@ export function memberAlerts(cluster: Cluster): Alert[] {
 function findTheCause(): string {
   return `Find the cause: ${suggest`status`}`
 }
-function measure(): string {
-  return `Measure disks and network: ${suggest`check`}`
+function findOutWhy(): string {
+  return `Find out why: ${suggest`diagnose`}`
 }
 
 function quorumAlerts(cluster: Cluster): Alert[] {
@@ -53,7 +53,7 @@ function quorumAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdHighNumberOfLeaderChanges',
       summary: 'the leader has changed {{ $value | printf "%.0f" }} times in 15 minutes',
-      next: measure(),
+      next: findOutWhy(),
       warning: [`${overall('max', `increase(${of('etcd_server_leader_changes_seen_total')}[15m])`)} >= 4`, '5m'],
     },
   ]
@@ -101,7 +101,7 @@ function requestAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdGRPCRequestsSlow',
       summary: `the slowest 1% of the {{ $labels.grpc_method }} requests take over ${duration} on ${member}`,
-      next: measure(),
+      next: findOutWhy(),
       critical: [
         `${p99('grpc_server_handling', 'grpc_type="unary"', noMaintenance)} > ${electionS(cluster) / 4}`,
         '10m',
@@ -123,21 +123,21 @@ function latencyAlerts(cluster: Cluster): Alert[] {
     {
       name: 'etcdMemberCommunicationSlow',
       summary: `round trips from ${member} to member {{ $labels.To }} take up to ${duration}`,
-      next: `The election timeout of ${timeoutS} s should cover ten of them. ${measure()}`,
+      next: `The election timeout of ${timeoutS} s should cover ten of them. ${findOutWhy()}`,
       // The limit is a tenth, but the buckets of the histogram can double a value.
       warning: [`${roundTrip} > ${timeoutS / 4}`, '10m'],
     },
     {
       name: 'etcdHighFsyncDurations',
       summary: `the slowest 1% of the writes to the log take over ${duration} on ${member}`,
-      next: `etcd needs less than ${limitsMs.fsync} ms, and a leader that waits ${timeoutS} s loses its role. ${measure()}`,
+      next: `etcd needs less than ${limitsMs.fsync} ms, and a leader that waits ${timeoutS} s loses its role. ${findOutWhy()}`,
       warning: [`${fsync} > ${limitsMs.fsync / 1000}`, '10m'],
       critical: [`${fsync} > ${timeoutS / 2}`, '10m'],
     },
     {
       name: 'etcdHighCommitDurations',
       summary: `the slowest 1% of the writes to the database take over ${duration} on ${member}`,
-      next: `etcd needs less than ${limitsMs.commit} ms. ${measure()}`,
+      next: `etcd needs less than ${limitsMs.commit} ms. ${findOutWhy()}`,
       warning: [`${commit} > ${limitsMs.commit / 1000}`, '10m'],
     },
   ]

@@ -21,5 +21,5 @@ export async function readSlowDisks(
 }
 
 function measureNow(): string {
-  return `these figures count from the start of the member; for the present ones: ${suggest`check`}`
+  return `these figures count from the start of the member; for the present ones, and their cause: ${suggest`diagnose`}`
 }

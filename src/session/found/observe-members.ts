@@ -10,10 +10,10 @@ import type { ProbeOf } from '../../observe/probe/parsed.ts'
 
 /**
  * Reads all hosts, also with members that another tool has set up: the returned cluster tells how to reach these. Only for commands that change
- * no member, and for `adopt`.
+ * no member, and for `adopt`. With `lendsNothing`, a member whose host has no etcdctl is found, but not asked.
  */
 export async function observeMembers(
-  context: ObserveContext,
+  context: ObserveContext & { lendsNothing?: true },
   more: readonly ProbeOf[] = [],
 ): Promise<{ cluster: Cluster; observed: ObservedState }> {
   const { cluster } = context
@@ -28,9 +28,10 @@ export async function observeMembers(
       message: `the member cannot be asked, because its host has no etcdctl: ${message}`,
       next: ['install etcdctl on the host, or set binaries in the inventory: docs/air-gapped.md'],
     })
+  const lending = { ...context, onLendingError, isRefused: () => context.lendsNothing === true }
   const found = await Promise.all(
     others.map(async (node): Promise<[string, Node]> => {
-      const all = await findEtcd({ ...context, onLendingError }, node.name, layoutOf(cluster).adminDir).catch(() => [])
+      const all = await findEtcd(lending, node.name, layoutOf(cluster).adminDir).catch(() => [])
       const own = all.find(({ dataDir }) => [clusterOn(cluster, node).paths.data, node.foundData].includes(dataDir))
       return [node.name, own === undefined ? node : { ...node, found: asMember(own, now) }]
     }),

@@ -25,21 +25,34 @@ type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
  * stay in memory. Observe the hosts first: that finds members of other tools, and lends a password that a host lacks. Close the client.
  */
 export async function openKv(context: Context, name: NodeName): Promise<KvClient> {
+  const line = await lineToMember(context, name)
+  return new KvClient(new Grpc(name, await line.connect('h2', 30_000), context.signal), line.passwords)
+}
+
+/** Opens connections to the client port of a member, with the certificate of its host. */
+export interface MemberLine {
+  connect(protocol: 'h2' | 'http/1.1', timeoutMs: number): Promise<Duplex>
+  passwords: Secret<Uint8Array>[]
+}
+
+export async function lineToMember(context: Context, name: NodeName): Promise<MemberLine> {
   const host = hostOf(context.connections, name)
   const access = await readAccess(context, host)
-  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(30_000)])
-  let socket: Duplex | undefined
-  try {
-    socket = await dial(host, access.url, signal)
-    socket.on('error', () => {})
-    const secured = access.url.startsWith('https:') ? await secure(socket, access, signal) : socket
-    return new KvClient(new Grpc(name, secured, context.signal), access.passwords)
-  } catch (error) {
-    socket?.destroy()
-    context.signal.throwIfAborted()
-    const answered = signal.aborted ? 'no answer within 30 s' : reasonIn(error as Error)
-    throw new KvError({ host: name, tried: `connect to ${access.url}`, reason: 'unavailable', answered })
+  const open: MemberLine['connect'] = async (protocol, timeoutMs) => {
+    const signal = AbortSignal.any([context.signal, AbortSignal.timeout(timeoutMs)])
+    let socket: Duplex | undefined
+    try {
+      socket = await dial(host, access.url, signal)
+      socket.on('error', () => {})
+      return access.url.startsWith('https:') ? await secure(socket, protocol, access, signal) : socket
+    } catch (error) {
+      socket?.destroy()
+      context.signal.throwIfAborted()
+      const answered = signal.aborted ? `no answer within ${timeoutMs / 1000} s` : reasonIn(error as Error)
+      throw new KvError({ host: name, tried: `connect to ${access.url}`, reason: 'unavailable', answered })
+    }
   }
+  return { connect: open, passwords: access.passwords }
 }
 
 interface Access {
@@ -87,10 +100,15 @@ async function dial(host: Host, url: string, signal: AbortSignal): Promise<Duple
   }
 }
 
-async function secure(socket: Duplex, { ca, cert, key }: Access, signal: AbortSignal): Promise<Duplex> {
+async function secure(
+  socket: Duplex,
+  protocol: string,
+  { ca, cert, key }: Access,
+  signal: AbortSignal,
+): Promise<Duplex> {
   const secured = connect({
     socket,
-    ALPNProtocols: ['h2'],
+    ALPNProtocols: [protocol],
     ca: ca ?? [],
     rejectUnauthorized: ca !== undefined,
     // As in Go, an intermediate CA is trusted without its root.

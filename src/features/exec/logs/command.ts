@@ -38,7 +38,7 @@ export function journalWords(service: string, { follow, since }: Pick<LogsOption
   ]
 }
 
-const readLog = shellFile(import.meta.url, './read-log.sh')
+export const readLog = shellFile(import.meta.url, './read-log.sh')
 
 /** Converts `10m` and times with a time zone, which older versions of journalctl reject. */
 function sinceWord(since: string): string {

@@ -1,0 +1,21 @@
+import type { Facts } from './facts.ts'
+import type { FindingCode, FindingJson } from './model.ts'
+import type { Span } from './spans.ts'
+
+/** The rule for one cause. */
+export interface Cause {
+  finding: FindingCode
+  /** Causes that produce the same signs. If one is found at the same time and place, this one is only its victim. */
+  victimOf?: readonly FindingCode[]
+  /** It is a danger, but explains no slow request and no election. */
+  isLatent?: true
+  find(facts: Facts): Suspect[]
+  next(): string[]
+}
+
+/** One occurrence of a cause. */
+export interface Suspect extends Pick<FindingJson, 'hosts' | 'certainty' | 'message'> {
+  span: Span
+  /** Lines that are `false` or undefined are left out. */
+  evidence: (string | false | undefined)[]
+}

@@ -1,0 +1,42 @@
+import { suggest } from '../../../../base/suggest.ts'
+import { historyGrows } from '../../../status/api.ts'
+import type { Cause } from '../../cause.ts'
+import type { Facts } from '../../facts.ts'
+import { ratio } from '../../numbers.ts'
+import { spaceText } from '../../signs/space.ts'
+import { numberText } from '../../wording.ts'
+
+export const compactionStopped: Cause = {
+  finding: 'compaction-stopped',
+  isLatent: true,
+  victimOf: ['write-flood'],
+  find(facts) {
+    const figures = facts.newest?.after?.figures
+    if (figures === undefined) return []
+    const { revision, compacted, compactedAtS, keys, inUseBytes, quotaBytes } = figures
+    const history = { revisions: revision - compacted, keys, compactedAtMs: 1000 * compactedAtS }
+    // A member forgets the time of the last compaction when it restarts, and kube-apiserver compacts only every 5 minutes.
+    const mayCompact =
+      facts.recording.compactsItself ||
+      ((compacted > 0 || isKubernetes(facts)) && facts.now.toMs - 1000 * figures.startedAtS < 900_000)
+    const hasStopped =
+      !mayCompact && historyGrows({ history, dbSizeInUseBytes: inUseBytes, quotaBytes }, facts.now.toMs)
+    const fillsQuota = history.revisions > 2 * keys && ratio(inUseBytes, quotaBytes) >= 0.5
+    if (!hasStopped && !fillsQuota) return []
+    const evidence = [
+      `etcd keeps ${numberText(history.revisions)} revisions for ${numberText(keys)} keys`,
+      compacted > 0 ? `the last compaction reached revision ${compacted} of ${revision}` : 'it was never compacted',
+      spaceText(facts, figures),
+    ]
+    const message = `old revisions pile up, because they are ${hasStopped ? 'not compacted' : 'compacted too late'}`
+    return [{ span: facts.now, hosts: [], certainty: 'likely', message, evidence }]
+  },
+  next: () => [
+    `set a short 'auto-compaction-retention', such as '1h', in the settings of the inventory, then run ${suggest`up`}`,
+    `to free the space now: ${suggest`space --reclaim`}`,
+  ],
+}
+
+function isKubernetes({ recording: { wal } }: Facts): boolean {
+  return wal?.now.some(({ prefix }) => prefix.startsWith('/registry/')) === true
+}

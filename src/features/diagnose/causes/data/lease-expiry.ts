@@ -1,0 +1,32 @@
+import type { Cause, Suspect } from '../../cause.ts'
+import { hostsOf, longestMs, rate, type Facts } from '../../facts.ts'
+import { sum } from '../../numbers.ts'
+import { slowEverywhere } from '../../signs/applies.ts'
+import { listText, msText, numberText } from '../../wording.ts'
+
+export const leaseExpiry: Cause = {
+  finding: 'lease-expiry',
+  victimOf: ['disk-stall', 'disk-slow', 'compaction-pause'],
+  find: (facts) => [
+    ...slowEverywhere(facts, 'revoke').map((span): Suspect => ({
+      span,
+      hosts: [],
+      certainty: 'likely',
+      message: 'a lease with many keys ended',
+      evidence: [
+        `deleting its keys held up all other writes for up to ${msText(longestMs(span.items))} on ${listText(hostsOf(span.items))}`,
+      ],
+    })),
+    ...many(facts),
+  ],
+  next: () => [
+    'let the client spread its keys over leases that end at different times; for kube-apiserver, lower --lease-reuse-duration-seconds',
+  ],
+}
+
+function many(facts: Facts): Suspect[] {
+  const perS = sum(facts.hosts, (host) => rate(host, 'leasesExpired'))
+  if (perS < (facts.hurts(facts.now) ? 200 : 500)) return []
+  const evidence = [`${numberText(perS)} leases expire a second, and each is a write`]
+  return [{ span: facts.now, hosts: [], certainty: 'likely', message: 'many leases expire at once', evidence }]
+}

@@ -1,0 +1,22 @@
+import { bytesText } from '../../../../ui/units.ts'
+import type { Cause, Suspect } from '../../cause.ts'
+import { ranked } from '../../numbers.ts'
+import { slowDisks } from '../../signs/disks.ts'
+
+export const diskNeighbour: Cause = {
+  finding: 'disk-neighbour',
+  victimOf: ['memory-pressure'],
+  find: (facts) =>
+    slowDisks(facts).flatMap(({ host: { name, sample }, evidence }): Suspect[] => {
+      // The journal grows because etcd complains.
+      const programs = sample?.programs.filter((each) => !each.name.startsWith('systemd-journal')) ?? []
+      const [program] = ranked(programs, ({ diskBytes }) => diskBytes)
+      if (sample === undefined || program === undefined) return []
+      const [other, own] = [program.diskBytes / sample.seconds, (sample.etcd?.writtenBytes ?? 0) / sample.seconds]
+      if (other < Math.max(200_000, 2 * own)) return []
+      const rates = `${program.name} reads and writes ${bytesText(other)} a second, and etcd writes ${bytesText(own)}`
+      const message = `${program.name} keeps the disk of ${name} busy`
+      return [{ span: facts.now, hosts: [name], certainty: 'likely', message, evidence: [...evidence, rates] }]
+    }),
+  next: () => ["move that program or etcd's data to another disk, or limit the program with IOWriteBandwidthMax="],
+}

@@ -1,0 +1,32 @@
+import { bytesText } from '../../../../ui/units.ts'
+import type { Cause, Suspect } from '../../cause.ts'
+import { bursts, during } from '../../spans.ts'
+import { clockText } from '../../wording.ts'
+
+export const outOfMemory: Cause = {
+  finding: 'out-of-memory',
+  find: (facts) =>
+    facts.hosts.flatMap(({ name, sample }) => {
+      const exits = facts.on(name, 'exit')
+      // The kernel's line may be about another etcd, as in a container.
+      const kills = facts
+        .signs('oom-kill')
+        .filter(
+          (sign) =>
+            sign.host === name &&
+            (sign.name === undefined || (sign.name === 'etcd' && during(exits, sign, 5000).length > 0)),
+        )
+      const limitBytes = sample?.etcd?.memoryLimitBytes
+      return bursts(kills).map(({ fromMs, toMs }): Suspect => ({
+        span: { fromMs, toMs: toMs + 5000 },
+        hosts: [name],
+        certainty: 'certain',
+        message: `etcd on ${name} was killed for lack of memory`,
+        evidence: [
+          `the OOM killer ended it at ${clockText(fromMs)}`,
+          limitBytes !== undefined && `its cgroup may use ${bytesText(limitBytes)}`,
+        ],
+      }))
+    }),
+  next: () => ['raise the limit or add memory, and look for clients that read or watch many keys at once'],
+}

@@ -1,0 +1,69 @@
+import { bytesText } from '../../../../ui/units.ts'
+import type { Cause, Suspect } from '../../cause.ts'
+import { countOf, rate, type Facts } from '../../facts.ts'
+import { ranked } from '../../numbers.ts'
+import type { HostRecord, Metrics } from '../../recording.ts'
+import { linksIn } from '../../signs/links.ts'
+import { bursts, during } from '../../spans.ts'
+import { numberText } from '../../wording.ts'
+
+export const followerBehind: Cause = {
+  finding: 'follower-behind',
+  // oxfmt-ignore
+  victimOf: [
+    'disk-slow', 'disk-neighbour', 'disk-stall', 'cpu-starved', 'memory-pressure', 'packet-loss', 'host-paused',
+    'defragmentation', 'member-down', 'member-crashed',
+  ],
+  find: (facts) => facts.hosts.flatMap((host) => [...lagging(facts, host), ...snapshots(facts, host)]),
+  next: () => [
+    'give its link to the leader more bandwidth, or write less; a member that lags cannot stand in for another',
+  ],
+}
+
+function lagging(facts: Facts, host: HostRecord): Suspect[] {
+  const { newest } = facts
+  const perS = rate(newest, 'committed')
+  // The members are not read at the same instant.
+  const lag = (own: Metrics | undefined, ahead: Metrics | undefined): number =>
+    own && ahead ? ahead.figures.committed - own.figures.committed + (perS * (own.atMs - ahead.atMs)) / 1000 : 0
+  const [first, last] = [lag(host.before, newest?.before), lag(host.after, newest?.after)]
+  if (last < Math.max(20, 3 * perS) || last < 0.8 * first) return []
+  const [link] = ranked(
+    linksIn(facts).filter(({ peer }) => peer === host.name),
+    ({ queuedBytes }) => queuedBytes,
+  )
+  // A member that gets nothing at all is cut off.
+  if (host.member === 'no-leader' && rate(host, 'committed') === 0 && (link?.sentBytes ?? 0) < 20_000) return []
+  const evidence = [
+    `it lacked ${numberText(Math.max(0, first))} entries at the start of the sample, and ${numberText(last)} at its end`,
+    link &&
+      link.queuedBytes > 0 &&
+      `${link.host} delivered ${bytesText(link.sentBytes)} to it meanwhile, and has ${bytesText(link.queuedBytes)} queued`,
+    during(facts.about(host.name, 'buffer-full'), facts.now).length > 0 && 'the leader drops messages to it',
+    (host.after?.figures.receivesSnapshot ?? 0) > 0 && 'it is receiving a snapshot',
+  ]
+  return [
+    {
+      span: facts.now,
+      hosts: [host.name],
+      certainty: 'certain',
+      message: `${host.name} does not catch up with the leader`,
+      evidence,
+    },
+  ]
+}
+
+/** One snapshot is normal for a member that is new or was away. */
+function snapshots(facts: Facts, { name }: HostRecord): Suspect[] {
+  const sent = bursts(facts.about(name, 'snapshot-sent'), 600_000)
+  const starts = facts.on(name, 'start')
+  return sent
+    .filter((span) => span.items.length >= 3 && during(starts, span, 5000).length === 0)
+    .map((span) => ({
+      span,
+      hosts: [name],
+      certainty: 'likely',
+      message: `${name} did not catch up with the leader`,
+      evidence: [`the leader began ${countOf(span.items)} times to send it the whole database`],
+    }))
+}

@@ -1,0 +1,179 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { combineErrors, DeployError } from '../../../base/errors.ts'
+import { plainWord } from '../../../base/plain-word.ts'
+import { hostOf } from '../../../engine/observe.ts'
+import { task } from '../../../engine/task.ts'
+import type { Cluster, Node } from '../../../inventory/model.ts'
+import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
+import { activeAlarms } from '../../../observe/active-alarms.ts'
+import { compactsItself } from '../../../observe/compactor.ts'
+import { isHealthy, isLeaderless, memberOfNode } from '../../../observe/members.ts'
+import { reached, reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
+import { observeMembers } from '../../../session/found/observe-members.ts'
+import { unreachableHosts } from '../../../session/hosts-provider.ts'
+import { lineToMember } from '../../../session/kv/open.ts'
+import type { Session } from '../../../session/session.ts'
+import { mergeHistories, readHistories } from '../../history/api.ts'
+import { highest, ranked } from '../numbers.ts'
+import type { Gap, HostRecord, Recording } from '../recording.ts'
+import { readLogs, type LogRequest } from './log.ts'
+import { readMetrics } from './metrics.ts'
+import { readSample, sampleS, type Peers } from './sample.ts'
+import type { Source } from './source.ts'
+import { readWal } from './wal.ts'
+
+export interface Period {
+  sinceMs: number
+  /** By default, the end of the sample. */
+  untilMs: number | undefined
+}
+
+/** A host while it is read. */
+interface Visit {
+  source: Source
+  record: HostRecord
+  id: string | undefined
+  /** A part that cannot be read becomes a warning and a gap, because a struggling host is the one that matters. */
+  attempt<T>(gap: Gap, read: () => Promise<T>): Promise<T | undefined>
+}
+
+/** Samples the present first, so that the sample does not measure the reading of the logs, and the logs cover it. */
+export async function collect(connected: Session, period: Period): Promise<Recording> {
+  const { cluster, observed } = await observeMembers({ ...connected, lendsNothing: true })
+  const session = { ...connected, cluster }
+  const nodes = cluster.nodes.filter(({ name }) => session.connections.get(name)?.kind === 'connected')
+  const errors = unreachableHosts(cluster, observed).map(({ error }) => error)
+  if (nodes.length === 0) throw combineErrors(errors, 'no host could be read')
+  for (const { host, message, next } of errors) session.emit({ type: 'warning', host, message, next })
+  const visits = nodes.map((node) => visitOf(session, node, reached(observed, node.name)))
+
+  const fromMs = Date.now()
+  await task(session.emit, { id: 'sample', what: `sample the hosts for ${sampleS} s` }, () =>
+    Promise.all(visits.map((visit) => readPresent(session, visit, peersOf(cluster, observed)))),
+  )
+  const sampled = { fromMs, toMs: Date.now() }
+  const { sinceMs, untilMs = sampled.toMs } = period
+  const idOf = (name: string): string | undefined =>
+    visits.find(({ record }) => record.name === name)?.id ?? memberOfNode(cluster, name, observed)?.id
+  const names = new Map(cluster.nodes.map(({ name }) => [idOf(name) ?? name, name]))
+  const [wal, history] = await task(session.emit, { id: 'logs', what: 'read the logs' }, () =>
+    Promise.all([
+      readWrites(visits),
+      readHistory(session, visits),
+      ...visits.map((visit) => readPast(visit, { sinceMs, untilMs, names })),
+    ]),
+  )
+  return {
+    v: 1,
+    type: 'diagnose-recording',
+    sinceMs,
+    untilMs,
+    sampled,
+    hosts: cluster.nodes.map(
+      ({ name }) => visits.find(({ record }) => record.name === name)?.record ?? { ...unread(name), gaps: ['host'] },
+    ),
+    wal,
+    isOutOfSpace: activeAlarms(observed).some(({ kind }) => kind === 'NOSPACE'),
+    compactsItself: reachedHosts(observed).some(([, { process }]) => compactsItself(process?.environment)),
+    deliveries: (cluster.deliveries ?? []).map(({ client, machine }) => ({
+      client: plainWord(cluster.tls.clients[client]?.cn || client),
+      machine: plainWord(machine.name),
+    })),
+    history: history.filter(({ atMs }) => atMs >= sinceMs && atMs <= untilMs).slice(-1000),
+  }
+}
+
+function unread(name: string): HostRecord {
+  return { name, member: 'unknown', gaps: [], logLines: 0, completeFromMs: Date.now(), events: [] }
+}
+
+function visitOf({ cluster, connections, signal, emit }: Session, node: Node, on: ReachedHost | undefined): Visit {
+  const record = { ...unread(node.name), version: on?.etcd?.status?.version, member: stateOf(on) }
+  const starter = node.found?.starter
+  const outputs = (on?.process?.environment['ETCD_LOG_OUTPUTS'] ?? node.settings['log-outputs'] ?? '').split(',')
+  const source = {
+    host: hostOf(connections, node.name),
+    node,
+    unit: starter?.kind === 'unit' ? starter.name : `${cluster.service.name}.service`,
+    logFile: outputs.every((output) => output.startsWith('/')) ? (outputs[0] ?? '') : '',
+    dataDir: (node.found && node.foundData) ?? clusterOn(cluster, node).paths.data,
+    signal,
+  }
+  const attempt: Visit['attempt'] = (gap, read) =>
+    read().catch((error: Error) => {
+      signal.throwIfAborted()
+      if (record.gaps.includes(gap)) return undefined
+      record.gaps.push(gap)
+      const answer = error instanceof DeployError && error.answered ? `: ${error.answered}` : ''
+      emit({ type: 'warning', host: node.name, message: `${gap} not read: ${error.message}${answer}` })
+      return undefined
+    })
+  return { source, record, id: on?.etcd?.status?.memberId ?? on?.logIds?.memberId, attempt }
+}
+
+function stateOf(on: ReachedHost | undefined): HostRecord['member'] {
+  if (on === undefined) return 'unknown'
+  if (on.process === undefined) return 'stopped'
+  if (isHealthy(on)) return 'serves'
+  return isLeaderless(on) ? 'no-leader' : 'silent'
+}
+
+function peersOf({ nodes }: Cluster, observed: ObservedState): Peers {
+  const ofHosts = reachedHosts(observed).flatMap(([name, on]) =>
+    on.addresses.map(({ address }) => [address, name] as const),
+  )
+  const ofInventory = nodes.map(({ name, peer }) => [peer.address, name] as const)
+  return { ports: [...new Set(nodes.map(({ peer }) => peer.port))], names: new Map([...ofHosts, ...ofInventory]) }
+}
+
+async function readPresent(session: Session, visit: Visit, peers: Peers): Promise<void> {
+  const { source, record, attempt } = visit
+  const line =
+    record.member === 'stopped' ? undefined : await attempt('metrics', () => lineToMember(session, record.name))
+  const metricsAfter = async (delayMs: number) => {
+    await sleep(delayMs, undefined, { signal: session.signal })
+    return line && attempt('metrics', () => readMetrics(line, session.signal))
+  }
+  const [before, after, ofHost] = await Promise.all([
+    metricsAfter(0),
+    metricsAfter(1000 * sampleS),
+    attempt('sample', () => readSample(source, peers)),
+  ])
+  Object.assign(record, ofHost, {
+    before: before?.metrics,
+    after: after?.metrics,
+    gaps: [...record.gaps, ...(ofHost?.gaps ?? [])],
+  })
+  visit.id ??= after?.id
+  if (after !== undefined) record.member = after.metrics.figures.hasLeader === 1 ? 'serves' : 'no-leader'
+}
+
+async function readPast({ source, record, attempt }: Visit, request: Omit<LogRequest, 'offsetMs'>): Promise<void> {
+  const { leastMs = 0, mostMs = 0 } = record.clock ?? {}
+  const offsetMs = leastMs > 500 || mostMs < -500 ? leastMs : 0
+  const log = await attempt('log', () => readLogs(source, { ...request, offsetMs }))
+  Object.assign(record, log, { gaps: [...record.gaps, ...(log?.gaps ?? [])] })
+}
+
+/** All members have the same writes. This prefers a follower that keeps up, to spare the leader. */
+async function readWrites(visits: readonly Visit[]): Promise<Recording['wal']> {
+  const newest = highest(visits, ({ record }) => record.before?.figures.committed)
+  const fitness = ({ record: { after } }: Visit): number =>
+    after === undefined ? -2 : 2 * Number(after.figures.committed >= newest) - after.figures.isLeader
+  for (const { source, record, attempt } of ranked(visits, fitness).slice(0, 2)) {
+    const { before, after } = record
+    const wal = before && after && (await attempt('wal', () => readWal(source, before, after)))
+    if (wal !== undefined) return wal
+  }
+  return undefined
+}
+
+async function readHistory(session: Session, visits: readonly Visit[]): Promise<Recording['history']> {
+  const { outputs } = await readHistories(session, 10_000)
+  if (outputs.length === 0) for (const { record } of visits) record.gaps.push('history')
+  return mergeHistories(outputs).flatMap(({ time, command: line }) => {
+    const command = /^(?:etcd-deploy )?([a-z][a-z-]{0,19})(?: |$)/.exec(line)?.[1]
+    return command === undefined ? [] : [{ atMs: Date.parse(time), command }]
+  })
+}

@@ -1,0 +1,183 @@
+import { plainWord } from '../../../base/plain-word.ts'
+import { durationMs } from '../../../etcd/settings/units.ts'
+import { sum } from '../numbers.ts'
+import type { EventKind, LogEvent } from '../recording.ts'
+import { prefixOf } from './prefix.ts'
+import { addressIn } from './sockets.ts'
+
+type Parsed = Omit<LogEvent, 'atMs' | 'count'>
+type Field = (name: string) => string | undefined
+
+/** Parses a line of the journal, of a Pod's log or of etcd's own file. Its `peer` is still the ID of a member. */
+export function eventsInLine(line: string): LogEvent[] {
+  const [head = '', stamp] = /^(\d{4}-\S+T\S+) (?:std(?:err|out) [FP]|\S+ \S+:) /.exec(line) ?? []
+  const body = line.slice(head.length)
+  const isJson = body.startsWith('{"level"')
+  const ofJson: Field = (name) => (isJson ? jsonField(body, name) : undefined)
+  // A stalled disk also delays the journal, so etcd's own time is the better one.
+  const atMs = Date.parse(ofJson('ts') ?? '') || Date.parse(stamp ?? '')
+  if (Number.isNaN(atMs)) return []
+  return parse(ofJson('msg') ?? body.replace(plainHead, ''), ofJson, body).map((each) => ({ ...each, atMs, count: 1 }))
+}
+
+const plainHead = /^(?:raft[\d/]+ [\d:]+ [A-Z]+: |[\d-]+ [\d:.]+ [A-Z] \| [\w/]+: )/
+
+/**
+ * The messages of 3.4 to 3.7, and the plain ones of 3.4, whose groups are named like the fields of JSON. All must match
+ * from the start, because clients choose the keys and names that follow.
+ */
+const messages: readonly (readonly [EventKind, RegExp])[] = [
+  ['slow-request', /^apply request took too long/],
+  [
+    'slow-request',
+    /^(?<prefix>read-only \w+ )?request "(?<request>(?:[^"\\]|\\.)*)" with result "(?<response>[^"]*)" took too long \((?<took>[^)]+)/,
+  ],
+  ['slow-answer', /^request stats/],
+  ['read-work', /^trace\[\d+] range/],
+  ['revision', /^trace\[/],
+  ['timeout', /^timed out (?:waiting for read index|sending read state)/],
+  ['slow-fsync', /^(?:slow fdatasync|sync duration of (?<took>[^,]+))/],
+  ['late-heartbeat', /^(?:leader )?failed to send out heartbeat on time(?: \(exceeded .*? for (?<took>[^,)]+))?/],
+  ['campaign', /^\w+ (?:is starting a new election|stepped down to follower since quorum)/],
+  ['leader-lost', /^raft\.node: \w+ lost leader (?<peer>\w+) at term (?<term>\d+)/],
+  ['leader', /^raft\.node: \w+ (?:elected leader|changed leader from \w+ to) (?<peer>\w+) at term (?<term>\d+)/],
+  ['transfer', /^\w+ \[term \d+] (?:received MsgTimeoutNow|starts to transfer leadership)/],
+  ['peer-lost', /^lost (?:the )?TCP streaming connection with (?:remote peer|peer (?<peer>\w+))/],
+  ['peer-lost', /^peer (?:(?<peer>\w+) )?became inactive/],
+  ['peer-lost', /^(?:prober detected unhealthy status|health check for peer (?<peer>\w+) could not)/],
+  ['peer-back', /^established (?:a )?TCP streaming connection with (?:remote peer|peer (?<peer>\w+))/],
+  ['buffer-full', /^dropped internal [Rr]aft message (?:since sending|to (?<peer>\w+))/],
+  ['backup', /^sending database snapshot to client/],
+  ['snapshot-sent', /^(?:sending database snapshot$|start to send database snapshot \[index: \d+, to (?<peer>\w+))/],
+  ['compaction', /^finished scheduled compaction(?: at \d+ \(took (?<took>[^)]+))?/],
+  ['defrag-begin', /^starting (?:to )?defragment/],
+  ['defrag-end', /^(?:finished defragment(?:$|ing the)|failed to defragment)/],
+  ['wal-file', /^(?:created a new WAL segment|segmented wal file)/],
+  [
+    'clock-drift',
+    /^(?:prober found high clock drift|the clock difference against peer (?<peer>\w+) .*?\[(?<took>\S+))/,
+  ],
+  ['login-failed', /^invalid authentication (?:was requested|request to user)/],
+  ['no-space', /^(?:message exceeded backend quota|applying raft message exceeded backend quota|alarm NOSPACE raised)/],
+  ['stop', /^(?:received (?:signal; |\w+ signal, )shutting down|Stopping )/],
+  ['start', /^(?:starting an etcd server|etcd Version: )/],
+  ['ready', /^ready to serve client requests/],
+  ['exit', /^\S+: [Mm]ain process exited, code=\w+, status=\d+\/(?<signal>\w+)/],
+  ['oom-kill', /^\S+: Failed with result 'oom-kill'/],
+  ['no-descriptors', /^http: Accept error: .*too many open files/],
+]
+
+/** Parts of the rare messages above, for a search in a log that is too long to read. */
+export const rareMessages = `fdatasync|sync duration|raft.node:|new election|stepped down|MsgTimeoutNow|TCP streaming|\
+database snapshot|scheduled compaction|defragment|WAL segment|shutting down|an etcd server|etcd Version|\
+ready to serve|process exited|oom-kill|backend quota|no space left|lease_revoke`
+
+function parse(message: string, ofJson: Field, body: string): Parsed[] {
+  const error = ofJson('error') ?? ''
+  if (error.endsWith('no space left on device')) return [{ kind: 'disk-full' }]
+  if (error.endsWith('too many open files')) return [{ kind: 'no-descriptors' }]
+  const [kind, pattern] = messages.find(([, each]) => each.test(message)) ?? []
+  if (kind === undefined) return [{ kind: 'other' }]
+  const groups = pattern?.exec(message)?.groups
+  const field: Field = (name) => unescaped(groups?.[name]) ?? ofJson(name)
+  if (kind === 'slow-request') return slowRequest(field)
+  if (kind === 'slow-answer') return [slowAnswer(field)]
+  if (kind === 'read-work') return [readWork(field, body)]
+  if (kind === 'revision')
+    return [{ kind, number: numberIn(field('detail'), /^\{read_only:\w+;.*? response_revision:(\d+)/) }]
+  const peer = field('peer') ?? field('remote-peer-id') ?? field('peer-id')
+  const tookMs = msOf(field('took') ?? field('exceeded-duration') ?? field('clock-drift'))
+  // etcd counts the delay of its probe as drift.
+  if (kind === 'clock-drift' && (tookMs ?? 0) < 1000 + 8 * (msOf(field('rtt')) ?? 0)) return [{ kind: 'other' }]
+  const event = { kind, peer, tookMs, number: numberIn(field('term')), name: field('signal') }
+  return kind === 'peer-lost' && /x509: |tls: .*certificate/.test(error)
+    ? [event, { kind: 'peer-rejected', peer }]
+    : [event]
+}
+
+function slowRequest(field: Field): Parsed[] {
+  const [request = '', response = ''] = [field('request'), field('response')]
+  const shape = request.replaceAll(/"(?:[^"\\]|\\.)*"?/g, '')
+  const event: Parsed = {
+    kind: 'slow-request',
+    tookMs: msOf(field('took')),
+    operation: field('prefix')?.startsWith('read-only') === true ? 'read' : operationIn(shape),
+    prefix: prefixIn(request),
+    client: wordOf(/^header: ?[<{]ID: ?\d+ +username: ?"([^"]+)"/.exec(request)?.[1]),
+    keys: numberIn(response, /range_response_count:(\d+)/),
+    bytes: numberIn(shape, /value_size: ?(\d+)/) ?? numberIn(response, /size:(\d+)$/),
+  }
+  const hasFailed = /timed out|deadline exceeded|context canceled/.test(field('error') ?? response)
+  return hasFailed && (event.tookMs ?? 0) >= 900 ? [event, { kind: 'timeout' }] : [event]
+}
+
+function slowAnswer(field: Field): Parsed {
+  const tookMs = msOf(field('time spent'))
+  // With the log level `debug`, etcd logs every request so.
+  if (field('level') === 'debug' && (tookMs ?? 0) < 300) return { kind: 'other' }
+  return {
+    kind: 'slow-answer',
+    tookMs,
+    operation: operationIn(field('response type') ?? ''),
+    prefix: prefixIn(field('request content') ?? ''),
+    address: addressIn(field('remote') ?? ''),
+    keys: numberIn(field('response count')),
+    bytes: Math.max(numberIn(field('request size')) ?? 0, numberIn(field('response size')) ?? 0),
+  }
+}
+
+/** Counts only the steps in which a read has worked. In the others it has waited, as a victim. */
+function readWork(field: Field, body: string): Parsed {
+  const steps = body.split(',"steps":[')[1] ?? ''
+  const own = steps.matchAll(/'(?:range keys|count revisions|filter and sort|assemble the)[^(]*\(duration: ([^)]+)/g)
+  const tookMs = sum([...own], ([, took]) => msOf(took))
+  if (tookMs < 50) return { kind: 'other' }
+  const detail = field('detail') ?? ''
+  const [, key = '', end = ''] = /^\{range_begin:(.*?); range_end:(.*?);/.exec(detail) ?? []
+  const keys = numberIn(detail, /response_count:(\d+); response_revision:\d+; }$/)
+  return { kind: 'read-work', tookMs, keys, prefix: end === '' ? undefined : prefixOf(key) }
+}
+
+const operations: readonly (readonly [LogEvent['operation'], RegExp])[] = [
+  ['read', /\/Range$/],
+  ['revoke', /lease_revoke|\/LeaseRevoke$/],
+  ['login', /authenticate:|\/Authenticate$/],
+  ['write', /put:|\/Put$|\/Txn$/],
+  ['delete', /delete_range:|\/DeleteRange$/],
+  ['maintenance', /compaction:|\/(?:Compact|Defragment|Hash|HashKV|MoveLeader)$/],
+]
+
+function operationIn(text: string): LogEvent['operation'] {
+  return operations.find(([, pattern]) => pattern.test(text))?.[0] ?? 'other'
+}
+
+function prefixIn(request: string): string | undefined {
+  const key = /\bkey: ?"([^"]*)/.exec(request)?.[1]
+  return key === undefined ? undefined : prefixOf(key)
+}
+
+/** The host cuts long lines, so they are no valid JSON. No value can imitate a field, because its quotes are escaped. */
+function jsonField(line: string, name: string): string | undefined {
+  const at = line.indexOf(`${name === 'level' ? '{' : ','}"${name}":`)
+  if (at === -1) return undefined
+  const [, text, number] = /^(?:"([^"\\]*(?:\\.[^"\\]*)*)|([\d.]+))/.exec(line.slice(at + name.length + 4)) ?? []
+  return unescaped(text) ?? number
+}
+
+function unescaped(text: string | undefined): string | undefined {
+  return text?.includes('\\') === true ? text.replaceAll(/\\(["\\])/g, '$1') : text
+}
+
+function msOf(text: string | undefined): number | undefined {
+  const ms = text === undefined ? undefined : durationMs(text.slice(0, 40))
+  return ms === undefined ? undefined : Math.round(ms)
+}
+
+function numberIn(text: string | undefined, pattern = /^(\d+)$/): number | undefined {
+  const digits = pattern.exec(text ?? '')?.[1]
+  return digits === undefined ? undefined : Number(digits)
+}
+
+function wordOf(text: string | undefined): string | undefined {
+  return text ? plainWord(text) : undefined
+}

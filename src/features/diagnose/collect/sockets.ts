@@ -1,0 +1,58 @@
+import { isIP } from 'node:net'
+
+import { highest, sum } from '../numbers.ts'
+import type { Traffic } from '../recording.ts'
+
+export interface Socket {
+  id: string
+  localPort: number
+  address: string
+  isOpen: boolean
+  queuedBytes: number
+  details: string
+}
+
+/** Parses `ss -tin`, which prints the details of a connection on a second line. */
+export function socketsIn(lines: readonly string[]): Socket[] {
+  return lines.flatMap((line, index) => {
+    if (!/^[A-Z]/.test(line)) return []
+    const [state, , queued, local = '', remote = ''] = line.split(/\s+/)
+    const address = addressIn(remote)
+    if (address === undefined) return []
+    const place = { id: `${local} ${remote}`, localPort: Number(local.split(':').at(-1)), address }
+    return [{ ...place, isOpen: state === 'ESTAB', queuedBytes: Number(queued) || 0, details: lines[index + 1] ?? '' }]
+  })
+}
+
+/** Removes the port. Returns undefined for anything but an IP address. */
+export function addressIn(place: string): string | undefined {
+  const address = place.slice(0, 80).replaceAll(/:\d+$|[[\]]|%[^:\]]*|::ffff:(?=\d+\.)/g, '')
+  return isIP(address) === 0 ? undefined : address.toLowerCase()
+}
+
+/** Sums by address what the connections have carried between two readings. */
+export function trafficBetween(before: readonly Socket[], after: readonly Socket[]): Traffic[] {
+  const earlier = new Map(before.map((socket) => [socket.id, socket]))
+  return [...Map.groupBy(after, ({ address }) => address)].map(([address, sockets]) => {
+    const growth = (pattern: RegExp): number =>
+      sum(sockets, (socket) => Math.max(0, figure(socket, pattern) - figure(earlier.get(socket.id), pattern)))
+    // An idle connection keeps an old round trip, so the upper quartile stands for the address.
+    const roundTrips = sockets.map((socket) => figure(socket, / rtt:([\d.]+)/)).filter((ms) => ms > 0)
+    return {
+      address,
+      connections: sockets.filter(({ isOpen }) => isOpen).length,
+      opened: sockets.filter(({ id }) => !earlier.has(id)).length,
+      receivedBytes: growth(/ bytes_received:(\d+)/),
+      sentBytes: growth(/ bytes_acked:(\d+)/),
+      queuedBytes: highest(sockets, ({ queuedBytes }) => queuedBytes),
+      segments: growth(/ data_segs_out:(\d+)/) || growth(/ segs_out:(\d+)/),
+      // The other side reports segments that it got twice. Those were late, not lost.
+      resent: Math.max(0, growth(/ retrans:\d+\/(\d+)/) - growth(/ dsack_dups:(\d+)/)),
+      roundTripMs: roundTrips.toSorted((a, b) => a - b)[Math.floor(roundTrips.length * 0.75)] ?? 0,
+    }
+  })
+}
+
+function figure(socket: Socket | undefined, pattern: RegExp): number {
+  return Number(pattern.exec(socket?.details ?? '')?.[1]) || 0
+}

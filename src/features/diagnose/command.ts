@@ -1,0 +1,53 @@
+import { usageError, type ExitCode } from '../../base/errors.ts'
+import { pastTime } from '../../etcd/moment.ts'
+import type { CommonOptions } from '../../session/options.ts'
+import { toExitCode } from '../../session/print-error.ts'
+import { withSession } from '../../session/session.ts'
+import { colorsOf } from '../../ui/colors.ts'
+import { jsonText } from '../../ui/json.ts'
+import { collect, type Period } from './collect/collect.ts'
+import { conclude, exitCodeOf } from './conclude.ts'
+import { contents, readRecording, refuseTarget, saveRecording } from './recording-file.ts'
+import type { Recording } from './recording.ts'
+import { diagnosisText } from './text.ts'
+
+export interface DiagnoseOptions extends CommonOptions {
+  since?: string
+  until?: string
+  out?: string
+  from?: string
+}
+
+export function diagnose(options: DiagnoseOptions): Promise<ExitCode> {
+  return toExitCode(options, async () => {
+    const { from, out } = options
+    if (from !== undefined) return report(await readRecording(from), options, (text) => process.stdout.write(text))
+    const period = periodOf(options, Date.now())
+    if (out !== undefined) await refuseTarget(out)
+    return withSession({ command: 'diagnose', stdout: 'answer' }, options, async (session) => {
+      const recording = await collect(session, period)
+      if (out !== undefined) saveRecording(out, recording)
+      const code = await report(recording, options, session.answer)
+      if (out !== undefined && options.json !== true)
+        session.answer(`\nSaved ${out}. It contains only:\n${contents.map((line) => `  ${line}\n`).join('')}`)
+      return code
+    })
+  })
+}
+
+export function periodOf({ since, until }: Pick<DiagnoseOptions, 'since' | 'until'>, nowMs: number): Period {
+  // As in `logs`, a duration alone counts back from now.
+  const timeOf = (text: string, flag: string): number =>
+    pastTime(/^(?:[\d.]{1,9} ?(?:[smhd]|min)){1,4}$/.test(text) ? `${text} ago` : text, flag, nowMs)
+  const untilMs = until === undefined || until === 'now' ? undefined : timeOf(until, '--until')
+  const sinceMs = since === undefined ? Math.max(0, (untilMs ?? nowMs) - 3_600_000) : timeOf(since, '--since')
+  if (sinceMs < (untilMs ?? Infinity)) return { sinceMs, untilMs }
+  throw usageError('--since must be earlier than --until', 'for example: --since 6h --until 5h')
+}
+
+async function report(recording: Recording, { json }: CommonOptions, print: (text: string) => void): Promise<ExitCode> {
+  const diagnosis = conclude(recording)
+  const view = { colors: await colorsOf('stdout'), ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }) }
+  print(`${json === true ? jsonText(diagnosis) : diagnosisText(diagnosis, view)}\n`)
+  return exitCodeOf(diagnosis)
+}

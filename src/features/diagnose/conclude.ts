@@ -1,0 +1,112 @@
+import { exitCode, type ExitCode } from '../../base/errors.ts'
+import type { Cause, Suspect } from './cause.ts'
+import { causes } from './causes/all.ts'
+import { noCause } from './causes/none.ts'
+import { examined } from './examined.ts'
+import { Facts, isGrave } from './facts.ts'
+import { loadOf } from './load.ts'
+import type { DiagnosisJson, Effects, FindingJson } from './model.ts'
+import { highest, ranked, sum } from './numbers.ts'
+import type { Recording } from './recording.ts'
+import { jobsAround, jobsIn, jobText, type Job } from './signs/jobs.ts'
+import { bursts, lengthMs, overlaps } from './spans.ts'
+import { timelineOf } from './timeline.ts'
+import { clockText, msText } from './wording.ts'
+
+type Case = Suspect & { cause: Cause }
+
+/** Depends on nothing but the recording, so that a file gives the same findings later. */
+export function conclude(recording: Recording): DiagnosisJson {
+  const facts = new Facts(recording)
+  const suspects = [...causes, noCause].flatMap((cause) => cause.find(facts).map((suspect) => ({ ...suspect, cause })))
+  // A victim is out as soon as it is found, so that two suspects cannot excuse each other.
+  const left = new Set(suspects)
+  for (const victim of suspects.toReversed()) if (isExplained(facts, victim, [...left])) left.delete(victim)
+  const jobs = jobsIn(facts)
+  const alike = Map.groupBy(left, ({ cause, hosts }) => [cause.finding, ...hosts].join())
+  return {
+    v: 1,
+    type: 'diagnosis',
+    since: iso(recording.sinceMs),
+    until: iso(recording.untilMs),
+    sampledAt: iso(facts.now.toMs),
+    findings: ranked(
+      [...alike.values()].flatMap((cases) => findingOf(facts, cases, jobs)),
+      importance,
+    ),
+    timeline: timelineOf(
+      facts,
+      jobs,
+      [...left].map(({ span }) => span),
+    ),
+    load: loadOf(facts),
+    hosts: recording.hosts.map(examined),
+  }
+}
+
+export function exitCodeOf({ findings, hosts }: DiagnosisJson): ExitCode {
+  if (!hosts.some(({ read }) => read)) return exitCode.failed
+  const isUnread = hosts.some(({ gaps }) =>
+    gaps.some(({ code }) => ['host', 'log', 'sample', 'metrics'].includes(code)),
+  )
+  return findings.length > 0 || isUnread ? exitCode.differs : exitCode.done
+}
+
+/** A short cause does not explain a long incident, but the sample does not tell since when its cause has lasted. */
+function isExplained(facts: Facts, victim: Case, suspects: readonly Case[]): boolean {
+  const near = suspects.filter(({ span }) => overlaps(span, victim.span, span === facts.now ? 15_000 : 5000))
+  const culprits = near.filter((culprit) => canCause(culprit, victim))
+  const explainedMs = sum(culprits, ({ span }) => (span === facts.now ? Infinity : lengthMs(span) + 20_000))
+  return explainedMs > lengthMs(victim.span) / 2
+}
+
+function canCause(culprit: Case, victim: Case): boolean {
+  if (culprit === victim || culprit.cause === noCause) return false
+  const [isHint, isFirm] = [victim.certainty === 'possible', culprit.certainty !== 'possible']
+  if (isHint && !culprit.cause.isLatent && (isFirm || victim.cause === noCause)) return true
+  if (victim.cause.victimOf?.includes(culprit.cause.finding) !== true || !(isFirm || isHint)) return false
+  const isEverywhere = culprit.hosts.length === 0 || victim.hosts.length === 0
+  return isEverywhere || victim.hosts.some((host) => culprit.hosts.includes(host))
+}
+
+function findingOf(facts: Facts, cases: readonly Case[], jobs: readonly Job[]): FindingJson[] {
+  const judged = cases.map((each) => ({ ...each, effects: each.cause.isLatent ? noEffects : facts.effects(each.span) }))
+  const [worst] = ranked(judged, importance)
+  if (worst === undefined) return []
+  const { cause, span, hosts, certainty, message, effects } = worst
+  const starts = bursts(
+    cases.map((each) => each.span),
+    0,
+  ).map(({ fromMs }) => fromMs)
+  const isOfHost = span !== facts.now && (hosts.length > 0 || cause === noCause)
+  const beside = isOfHost ? jobsAround(jobs, span, hosts.length > 0 ? hosts : undefined) : []
+  const evidence = [...worst.evidence, ...beside.map(jobText), starts.length > 1 && repetitionText(starts)]
+  const lateInSample = { ...facts.now, fromMs: facts.now.fromMs + lengthMs(facts.now) / 3 }
+  const times = {
+    from: iso(span.fromMs),
+    to: iso(span.toMs),
+    occurrences: starts.length,
+    ongoing: overlaps(span, lateInSample),
+  }
+  const texts = { message, evidence: evidence.filter((line) => typeof line === 'string'), next: cause.next() }
+  return [{ code: cause.finding, hosts, certainty, ...times, effects, ...texts }]
+}
+
+const noEffects: Effects = { elections: 0, timeouts: 0, slowRequests: 0, slowestMs: 0 }
+
+/** Named causes come before hints, and then the one that has done most harm. */
+function importance({ certainty, effects }: Pick<FindingJson, 'certainty' | 'effects'>): number {
+  const harm = 100 * effects.elections + 10 * effects.timeouts + effects.slowRequests + effects.slowestMs / 100
+  return (certainty === 'possible' ? 0 : 2e9) + (isGrave(effects) ? 1e9 : 0) + harm
+}
+
+function repetitionText(startsMs: readonly number[]): string {
+  const pauses = startsMs.slice(1).map((ms, at) => ms - (startsMs[at] ?? 0))
+  const longest = highest(pauses, Number)
+  const rhythm = pauses.length > 1 && pauses.every((ms) => ms > 0.9 * longest) ? `, about every ${msText(longest)}` : ''
+  return `this happened ${startsMs.length} times${rhythm}, last at ${clockText(startsMs.at(-1) ?? 0)}`
+}
+
+function iso(timeMs: number): string {
+  return new Date(timeMs).toISOString()
+}

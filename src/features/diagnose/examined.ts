@@ -1,0 +1,24 @@
+import { timeText } from '../../etcd/moment.ts'
+import type { ExaminedHost } from './model.ts'
+import type { Gap, HostRecord } from './recording.ts'
+
+export function examined({ name, gaps, logLines, completeFromMs, events, sample, after }: HostRecord): ExaminedHost {
+  const from = timeText(completeFromMs)
+  const messages: Record<Gap | 'log-suppressed', string> = {
+    host: 'the host could not be reached',
+    sample: 'the counters of processors, memory, disks and network could not be read',
+    metrics: "etcd's metrics could not be read",
+    ss: 'the program ss (iproute2) is missing, so addresses of clients and packet loss are unknown',
+    log: 'no log of etcd could be read for this period',
+    'log-sampled': `the log is too long, and was only sampled before ${from}; narrow it with --since and --until`,
+    'log-searched-partly': 'the search for elections and stalls did not reach the start of the period',
+    'log-begins-late': `the log has nothing before ${from}`,
+    'log-suppressed': 'journald has dropped lines of etcd, because they came too fast',
+    'system-log': 'only the newest boots, jobs and messages of the kernel were read',
+    wal: 'the WAL could not be read',
+    history: 'the history of etcd-deploy could not be read',
+  }
+  const codes = [...gaps, ...(events.some(({ kind }) => kind === 'suppressed') ? (['log-suppressed'] as const) : [])]
+  const read = logLines > 0 || sample !== undefined || after !== undefined
+  return { name, read, logLines, gaps: codes.map((code) => ({ code, message: messages[code] })) }
+}

@@ -1,0 +1,143 @@
+import type { Effects } from './model.ts'
+import { highest, ranked, sum } from './numbers.ts'
+import type { EventKind, Figure, HostRecord, LogEvent, Recording } from './recording.ts'
+import { bursts, during, overlaps, type Burst, type Span } from './spans.ts'
+
+/** An event with its host, and the time that it took. */
+export type Sign = LogEvent & Span & { host: string }
+
+/** A recording, prepared for the rules. */
+export class Facts {
+  readonly recording: Recording
+  readonly hosts: readonly HostRecord[]
+  /** The time of the sample. */
+  readonly now: Span
+  /** The oldest first, and also those just before the period. */
+  readonly all: readonly Sign[]
+  /** The first report of each new leader. */
+  readonly leaders: readonly Sign[]
+  /** What clients have suffered, apart from planned restarts. */
+  readonly trouble: readonly Sign[]
+  readonly incidents: readonly Burst<Sign>[]
+  readonly #byKind: ReadonlyMap<EventKind, Sign[]>
+
+  constructor(recording: Recording) {
+    this.recording = recording
+    this.hosts = recording.hosts
+    this.now = recording.sampled
+    this.all = recording.hosts
+      .flatMap(({ name, events }) => events.map((event) => signOf(name, event)))
+      .toSorted((a, b) => a.atMs - b.atMs)
+    this.#byKind = Map.groupBy(this.all, ({ kind }) => kind)
+    const reports = Map.groupBy(this.withEarlier('leader'), ({ number }) => number)
+    // A member that returns reports a leader whom the others have had for long. Only a winner or a majority is news.
+    this.leaders = [...reports.values()]
+      .filter((ofTerm) => ofTerm.some(({ host, peer }) => host === peer) || this.#isMajorityAtOnce(ofTerm))
+      .flatMap((ofTerm) => ofTerm.slice(0, 1))
+      .filter(({ atMs }) => atMs >= recording.sinceMs)
+    const planned = this.#plannedSpans()
+    const requests = this.signs('slow-request', 'slow-answer', 'timeout').filter(
+      ({ operation }) => operation !== 'maintenance',
+    )
+    this.trouble = [...requests, ...this.leaders].filter((sign) => !planned.some((span) => overlaps(span, sign)))
+    // A busy cluster always has some slow requests. They must not join all incidents into one.
+    const grave = this.trouble.filter(({ tookMs = Infinity }) => tookMs >= 500)
+    this.incidents = bursts(grave).filter(({ items }) => isGrave(effectsOf(items)))
+  }
+
+  /** The signs of these kinds in the period. */
+  signs(...kinds: EventKind[]): Sign[] {
+    return this.withEarlier(...kinds).filter(({ atMs }) => atMs >= this.recording.sinceMs)
+  }
+
+  /** Those that a host has logged. */
+  on(host: string, ...kinds: EventKind[]): Sign[] {
+    return this.signs(...kinds).filter((sign) => sign.host === host)
+  }
+
+  /** Those that members have logged about a peer. */
+  about(peer: string, ...kinds: EventKind[]): Sign[] {
+    return this.signs(...kinds).filter((sign) => sign.peer === peer)
+  }
+
+  withEarlier(...kinds: EventKind[]): Sign[] {
+    return kinds.flatMap((kind) => this.#byKind.get(kind) ?? []).toSorted((a, b) => a.atMs - b.atMs)
+  }
+
+  effects(span: Span, host?: string): Effects {
+    return effectsOf(during(this.trouble, span, 1000).filter((sign) => host === undefined || sign.host === host))
+  }
+
+  /** Whether clients have noticed anything. Load alone is no finding. */
+  hurts(span: Span, host?: string): boolean {
+    const { elections, timeouts, slowRequests } = this.effects(span, host)
+    return elections + timeouts > 0 || slowRequests >= 5
+  }
+
+  /** The member with the newest data, for figures that all members share. */
+  get newest(): HostRecord | undefined {
+    return ranked(
+      this.hosts.filter(({ before, after }) => before && after),
+      ({ after }) => after?.figures.applied,
+    )[0]
+  }
+
+  #isMajorityAtOnce(reports: readonly Sign[]): boolean {
+    return hostsOf(bursts(reports, 1000)[0]?.items ?? []).length > this.hosts.length / 2
+  }
+
+  /** The moments around an orderly stop, a start and a handover of the leadership. */
+  #plannedSpans(): Span[] {
+    const ready = this.withEarlier('ready')
+    return this.withEarlier('stop', 'start', 'transfer').map(({ kind, host, atMs }) => {
+      const end = kind === 'start' ? ready.find((each) => each.host === host && each.atMs >= atMs) : undefined
+      return { fromMs: atMs - 500, toMs: Math.min(end?.atMs ?? atMs, atMs + 60_000) + 3000 }
+    })
+  }
+}
+
+export function isGrave({ elections, timeouts, slowRequests, slowestMs }: Effects): boolean {
+  return elections > 0 || timeouts >= 3 || slowestMs >= 3000 || (slowRequests >= 20 && slowestMs >= 1000)
+}
+
+export function countOf(signs: readonly Sign[]): number {
+  return sum(signs, ({ count }) => count)
+}
+
+export function longestMs(signs: readonly Sign[]): number {
+  return highest(signs, ({ tookMs }) => tookMs)
+}
+
+export function hostsOf(signs: readonly { host: string }[]): string[] {
+  return [...new Set(signs.map(({ host }) => host))].toSorted()
+}
+
+/** The value of a field that most lines have. */
+export function mostly(signs: readonly Sign[], field: 'prefix' | 'client' | 'address'): string | undefined {
+  const groups = [...Map.groupBy(signs, (sign) => sign[field])].filter(([name]) => name !== undefined)
+  return ranked(groups, ([, group]) => countOf(group))[0]?.[0]
+}
+
+/** The change of a figure in each second of the sample. It is 0 if that is unknown. */
+export function rate(host: HostRecord | undefined, figure: Figure): number {
+  const { before, after } = host ?? {}
+  if (before === undefined || after === undefined || after.atMs <= before.atMs) return 0
+  if (Math.abs(after.figures.startedAtS - before.figures.startedAtS) > 2) return 0
+  return (1000 * (after.figures[figure] - before.figures[figure])) / (after.atMs - before.atMs)
+}
+
+function signOf(host: string, event: LogEvent): Sign {
+  const tookMs = event.kind === 'clock-drift' ? 0 : (event.tookMs ?? 0)
+  return { ...event, host, fromMs: Math.max(0, event.atMs - tookMs), toMs: event.atMs }
+}
+
+function effectsOf(trouble: readonly Sign[]): Effects {
+  const of = (kind: EventKind): Sign[] => trouble.filter((sign) => sign.kind === kind)
+  return {
+    elections: of('leader').length,
+    timeouts: countOf(of('timeout')),
+    // Many requests are logged in both ways.
+    slowRequests: Math.max(countOf(of('slow-request')), countOf(of('slow-answer'))),
+    slowestMs: longestMs(trouble),
+  }
+}

@@ -1,0 +1,97 @@
+import type { Suggesting } from '../../base/suggest.ts'
+
+/** The output of `diagnose --json`. Times are RFC 3339, by the clock of the controller. */
+export interface DiagnosisJson {
+  v: 1
+  type: 'diagnosis'
+  since: string
+  until: string
+  /** When the sample of the present ended. */
+  sampledAt: string
+  /** The most important first. */
+  findings: FindingJson[]
+  /** The oldest first. */
+  timeline: TimelineEntry[]
+  load: LoadJson
+  hosts: ExaminedHost[]
+}
+
+// oxfmt-ignore
+export type FindingCode =
+  | 'disk-slow' | 'disk-neighbour' | 'disk-stall' | 'disk-full' | 'host-paused' | 'cpu-starved' | 'memory-pressure'
+  | 'packet-loss' | 'network-slow' | 'network-cut' | 'follower-behind' | 'huge-reads' | 'read-flood' | 'write-flood'
+  | 'large-delete' | 'key-leak' | 'compaction-stopped' | 'free-pages' | 'compaction-pause' | 'defragmentation'
+  | 'login-storm' | 'watchers' | 'connections' | 'lease-expiry' | 'leases-renewed' | 'clocks-differ' | 'out-of-memory'
+  | 'member-crashed' | 'member-down' | 'no-cause-found'
+
+export interface FindingJson extends Suggesting {
+  /** Never changes. docs/diagnose.md lists all codes. */
+  code: FindingCode
+  /** Where the cause is. Empty if it is in no single host. */
+  hosts: string[]
+  /** `certain`: measured or logged. `likely`: the signs fit. `possible`: a hint, for lack of anything better. */
+  certainty: 'certain' | 'likely' | 'possible'
+  /** The times, the effects and the evidence are those of its worst occurrence. */
+  from: string
+  to: string
+  occurrences: number
+  /** It was present during the sample. */
+  ongoing: boolean
+  effects: Effects
+  message: string
+  evidence: string[]
+  next: string[]
+}
+
+/** What etcd has logged meanwhile. If a log was sampled, the true numbers are higher. */
+export interface Effects {
+  elections: number
+  timeouts: number
+  slowRequests: number
+  slowestMs: number
+}
+
+export interface TimelineEntry {
+  time: string
+  kind: 'incident' | 'leader' | 'member' | 'host' | 'job' | 'command'
+  host: string | null
+  text: string
+}
+
+export interface LoadJson {
+  /** The largest first. Null if the WAL could not be read. */
+  writers: WriterJson[] | null
+  /** The share of the writes that was read. The rates are estimated from it. */
+  writesRead: number
+  addresses: AddressJson[]
+  readsPerS: number | null
+}
+
+export interface WriterJson {
+  /** The user, or the common name of the certificate. Null if etcd knows neither. */
+  client: string | null
+  /** Inferred from the traffic, or from `deliver.to`: etcd does not store addresses. */
+  addresses: string[]
+  prefix: string
+  /** For the keys of Kubernetes. */
+  resource: string | null
+  writesPerS: number
+  bytesPerS: number
+}
+
+export interface AddressJson {
+  address: string
+  connections: number
+  /** As etcd sees it. */
+  receivedBytesPerS: number
+  sentBytesPerS: number
+}
+
+export interface ExaminedHost {
+  name: string
+  /** False if neither its log nor its counters could be read. */
+  read: boolean
+  logLines: number
+  /** What could not be read, or only in part. */
+  gaps: { code: string; message: string }[]
+}

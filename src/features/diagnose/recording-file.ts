@@ -1,0 +1,55 @@
+import { constants, createReadStream } from 'node:fs'
+import { access, stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+
+import { writeFiles } from '../../base/durable-files.ts'
+import { DeployError, exitCode, usageError } from '../../base/errors.ts'
+import { decodeText } from '../../base/text-file.ts'
+import { parseJson } from '../../observe/parse/values.ts'
+import { recordingSchema, type Recording } from './recording.ts'
+
+export const contents = [
+  'names of nodes, clients, programs and systemd units',
+  'addresses of members and clients',
+  'prefixes of keys, with at most two parts, or three for Kubernetes',
+  'kinds, times and durations of logged events',
+  'versions and counters of etcd, and counters of the hosts',
+  'times and names of commands of etcd-deploy, without arguments',
+]
+
+const mostMiB = 64
+
+/** Runs before the sample, which may not be repeatable. Only an empty file or an earlier recording is replaced. */
+export async function refuseTarget(path: string): Promise<void> {
+  const refuse = (why: string): never => {
+    throw usageError(`--out ${path}: ${why}`, 'name a new file in a directory that you may write to')
+  }
+  if (path === '' || path.endsWith('/')) refuse('this is no name of a file')
+  await access(`${dirname(path)}/`, constants.W_OK).catch((error: Error) => refuse(error.message))
+  const existing = await stat(path).catch(() => undefined)
+  if (existing?.isFile() === false) refuse('this is no regular file')
+  if (existing?.size) await readRecording(path).catch(() => refuse('the file exists, and is no recording'))
+}
+
+export function saveRecording(path: string, { v, type, ...rest }: Recording): void {
+  writeFiles([{ path, content: `${JSON.stringify({ v, type, contains: contents, ...rest })}\n`, mode: 0o600 }])
+}
+
+export async function readRecording(path: string): Promise<Recording> {
+  const invalid = (why: string): DeployError =>
+    new DeployError({
+      code: 'recording-invalid',
+      message: `${path} ${why}`,
+      next: 'give --from an unchanged file that diagnose --out has saved',
+      exitCode: exitCode.usage,
+    })
+  const bytes = await buffer(createReadStream(path, { end: mostMiB * 2 ** 20 })).catch((error: Error) => {
+    throw invalid(`cannot be read: ${error.message}`)
+  })
+  if (bytes.length > mostMiB * 2 ** 20) throw invalid(`is larger than ${mostMiB} MiB`)
+  const text = decodeText(bytes, path)
+  const recording = text.includes('"diagnose-recording"') ? parseJson(recordingSchema, text) : undefined
+  if (recording === undefined) throw invalid('is no complete recording of this version of diagnose')
+  return recording
+}

@@ -1,0 +1,178 @@
+import * as z from 'zod'
+
+import { values as is } from '../../observe/parse/values.ts'
+
+// All that `diagnose` collects passes these schemas, from hosts and from a file alike. People publish the file, so no
+// field takes free text.
+
+const amount = z.number().min(0).max(1e19)
+const time = z.number().min(0).max(1e14)
+const word = is.word
+const prefix = is.matching(/^[\w./:-]{0,120}$/)
+const address = is.matching(/^[\da-f.:]{2,45}$/)
+const list = <T extends z.ZodType>(item: T, most: number) => z.array(z.unknown()).max(most).pipe(z.array(item))
+
+// oxfmt-ignore
+const eventKinds = [
+  'slow-request', 'slow-answer', 'read-work', 'revision', 'timeout', 'slow-fsync', 'late-heartbeat',
+  'campaign', 'leader-lost', 'leader', 'transfer', 'peer-lost', 'peer-back', 'peer-rejected', 'buffer-full',
+  'snapshot-sent', 'backup', 'compaction', 'defrag-begin', 'defrag-end', 'wal-file', 'clock-drift',
+  'login-failed', 'no-space', 'disk-full', 'no-descriptors', 'stop', 'start', 'ready', 'exit', 'suppressed', 'other',
+  'boot', 'job-begin', 'job-end', 'oom-kill', 'disk-error', 'link-down',
+] as const
+
+/** Like lines of one second are one event, with their count and the highest of each figure. */
+export const eventSchema = z.object({
+  kind: z.literal(eventKinds),
+  /** When the line was logged, by the clock of the controller. What `tookMs` measures has ended then. */
+  atMs: time,
+  count: amount,
+  tookMs: amount.optional(),
+  peer: is.name.optional(),
+  /** A term or a revision. */
+  number: amount.optional(),
+  operation: z.literal(['read', 'write', 'delete', 'revoke', 'login', 'maintenance', 'other']).optional(),
+  prefix: prefix.optional(),
+  client: word.optional(),
+  address: address.optional(),
+  keys: amount.optional(),
+  bytes: amount.optional(),
+  cpuMs: amount.optional(),
+  /** Of a unit, a program or a signal. */
+  name: word.optional(),
+})
+
+// oxfmt-ignore
+export const figureNames = [
+  'hasLeader', 'isLeader', 'committed', 'applied', 'pending', 'keys', 'revision', 'compacted',
+  'compactedAtS', 'sizeBytes', 'inUseBytes', 'quotaBytes', 'watchers', 'slowWatchers', 'watchEvents', 'leasesExpired',
+  'leasesRenewed', 'reads', 'logins', 'sentBytes', 'memoryBytes', 'cpuS', 'startedAtS', 'descriptors',
+  'mostDescriptors', 'receivesSnapshot',
+] as const
+
+/** Each bucket counts all samples up to its edge in milliseconds. */
+const histogram = z.object({ buckets: list(z.tuple([amount, amount]), 40), sumMs: amount })
+
+export const metricsSchema = z.object({
+  atMs: time,
+  figures: z.object(Object.fromEntries(figureNames.map((name) => [name, amount])) as Record<Figure, typeof amount>),
+  disk: z.object({ fsync: histogram, commit: histogram }),
+})
+
+const traffic = z.object({
+  address,
+  connections: amount,
+  /** Connections that were opened during the sample. */
+  opened: amount,
+  receivedBytes: amount,
+  sentBytes: amount,
+  queuedBytes: amount,
+  segments: amount,
+  resent: amount,
+  roundTripMs: amount,
+})
+
+/** Counters hold their growth during the sample, except those in `sinceStart`. */
+export const sampleSchema = z.object({
+  seconds: z.number().min(0.1).max(1e6),
+  cores: amount,
+  busyShare: amount,
+  stolenShare: amount,
+  memoryBytes: amount,
+  availableBytes: amount,
+  freeDiskBytes: amount.optional(),
+  etcd: z
+    .object({
+      runMs: amount,
+      /** Its threads were ready, but had no processor. */
+      waitMs: amount,
+      throttledShare: amount,
+      /** The share of the moments at which a thread waited for the disk. */
+      blockedShare: amount,
+      isSuspended: z.boolean(),
+      majorFaults: amount,
+      swapBytes: amount,
+      memoryLimitBytes: amount.optional(),
+      memoryLimitHits: amount,
+      writtenBytes: amount,
+      sinceStart: z.object({ waitMs: amount, throttledMs: amount }),
+    })
+    .optional(),
+  /** The other programs that have used most. */
+  programs: list(z.object({ name: word, cpuMs: amount, diskBytes: amount, memoryBytes: amount }), 9),
+  clients: list(traffic, 100),
+  peers: list(traffic.extend({ peer: is.name }), 100),
+})
+
+// oxfmt-ignore
+const gaps = [
+  'host', 'sample', 'metrics', 'ss', 'log', 'log-sampled', 'log-searched-partly', 'log-begins-late', 'system-log',
+  'wal', 'history',
+] as const
+
+const hostSchema = z.object({
+  name: is.name,
+  version: is.version.optional(),
+  member: z.literal(['serves', 'no-leader', 'silent', 'stopped', 'unknown']),
+  /** By how much its clock is ahead of the controller's. */
+  clock: z.object({ leastMs: z.number(), mostMs: z.number() }).optional(),
+  /** What could not be read. */
+  gaps: list(z.literal(gaps), 20),
+  logLines: amount,
+  /** Before this time, the events are incomplete. */
+  completeFromMs: time,
+  events: list(eventSchema, 50_000),
+  sample: sampleSchema.optional(),
+  before: metricsSchema.optional(),
+  after: metricsSchema.optional(),
+})
+
+const writer = z.object({
+  client: word.optional(),
+  prefix,
+  requests: amount,
+  bytes: amount,
+  puts: amount,
+  distinctKeys: amount,
+  leased: amount,
+  deletes: amount,
+  logins: amount,
+})
+
+export const walSchema = z.object({
+  /** The part of the sample's writes that was read. */
+  share: z.number().gt(0).max(1),
+  seconds: z.number().min(0.1),
+  now: list(writer, 100),
+  /** The last writes before the sample. The WAL has no times. */
+  earlier: list(writer, 100),
+  /** Leases that were granted in this term, and have not ended. */
+  leases: list(z.object({ term: amount, ttlS: amount, count: amount }), 100),
+})
+
+export const recordingSchema = z.object({
+  v: z.literal(1),
+  type: z.literal('diagnose-recording'),
+  sinceMs: time,
+  untilMs: time,
+  sampled: z.object({ fromMs: time, toMs: time }),
+  hosts: list(hostSchema, 50),
+  wal: walSchema.optional(),
+  isOutOfSpace: z.boolean(),
+  compactsItself: z.boolean(),
+  /** The machines to which the inventory delivers the certificate of a client. */
+  deliveries: list(z.object({ client: word, machine: word }), 10_000),
+  history: list(z.object({ atMs: time, command: is.matching(/^[a-z-]{1,20}$/) }), 1000),
+})
+
+export type Recording = z.infer<typeof recordingSchema>
+export type HostRecord = Recording['hosts'][number]
+export type Gap = HostRecord['gaps'][number]
+export type LogEvent = z.infer<typeof eventSchema>
+export type EventKind = LogEvent['kind']
+export type Metrics = z.infer<typeof metricsSchema>
+export type Figure = (typeof figureNames)[number]
+export type Sample = z.infer<typeof sampleSchema>
+export type Traffic = z.infer<typeof traffic>
+export type Wal = z.infer<typeof walSchema>
+export type Writer = z.infer<typeof writer>

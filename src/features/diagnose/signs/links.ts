@@ -1,0 +1,24 @@
+import type { Facts } from '../facts.ts'
+import { highest } from '../numbers.ts'
+import type { Traffic } from '../recording.ts'
+
+/** The connections from one member to another during the sample. */
+export type Link = Traffic & Ends
+
+type Ends = Record<'host' | 'peer', string>
+
+export function linksIn({ hosts }: Facts): Link[] {
+  return hosts.flatMap(({ name, sample }) => sample?.peers.map((each) => ({ ...each, host: name })) ?? [])
+}
+
+/** The hosts that most bad links have in common. Of one link, an end is cleared if it has a good link to a third host. */
+export function commonEnds(bad: readonly Ends[], good: readonly Ends[]): string[] {
+  const partners = (links: readonly Ends[], name: string): string[] =>
+    links.flatMap(({ host, peer }) => (host === name ? [peer] : peer === name ? [host] : []))
+  const blame = (name: string): number => {
+    const ofBad = new Set(partners(bad, name))
+    return ofBad.size - (partners(good, name).some((other) => !ofBad.has(other)) ? 0.5 : 0)
+  }
+  const ends = [...new Set(bad.flatMap(({ host, peer }) => [host, peer]))]
+  return ends.filter((name) => blame(name) === highest(ends, blame)).toSorted()
+}

@@ -1,0 +1,106 @@
+import { timeText } from '../../etcd/moment.ts'
+import type { Colors } from '../../ui/colors.ts'
+import { markedLine } from '../../ui/marked-line.ts'
+import { table, type Column } from '../../ui/table.ts'
+import { adviceLines, remarkLine } from '../../ui/text.ts'
+import { bytesText } from '../../ui/units.ts'
+import { isGrave } from './facts.ts'
+import type { DiagnosisJson, FindingJson, LoadJson, TimelineEntry } from './model.ts'
+import { sum } from './numbers.ts'
+import { effectsText, listText, numberText, percent } from './wording.ts'
+
+interface View {
+  colors: Colors
+  maxWidth?: number
+}
+
+type Clock = (time: string) => string
+
+const most = { entries: 20, rows: 8 }
+
+export function diagnosisText(diagnosis: DiagnosisJson, view: View): string {
+  const { findings, timeline, load, since, sampledAt } = diagnosis
+  const isOneDay = fullTime(since).slice(0, 10) === fullTime(sampledAt).slice(0, 10)
+  const clock: Clock = (time) => fullTime(time).slice(isOneDay ? 11 : 5, 19)
+  return [
+    ...(findings.length === 0 ? ['No incident and no cause found in what was examined.'] : []),
+    ...findings.map((finding) => findingText(finding, clock, view)),
+    ...(timeline.length === 0 ? [] : [timelineText(timeline, clock, view)]),
+    ...loadTables(load, view),
+    examinedText(diagnosis, view),
+  ].join('\n\n')
+}
+
+function findingText(finding: FindingJson, clock: Clock, { colors }: View): string {
+  const { from, to, ongoing, effects, message, code, certainty } = finding
+  const isLong = Date.parse(to) - Date.parse(from) > 20_000
+  const when = ongoing ? (isLong ? `since ${clock(from)}` : 'now') : `${clock(from)} to ${clock(to)}`
+  const headline = `${[when, effectsText(effects)].filter(Boolean).join('  ')}: ${message}`
+  const label = colors.dim(code === 'no-cause-found' ? `[${code}]` : `[${code}, ${certainty}]`)
+  return [
+    `${markedLine(isGrave(effects) ? '✖' : '!', null, headline, colors)} ${label}`,
+    ...finding.evidence.map((line) => `    ${remarkLine(line)}`),
+    ...adviceLines(finding.next).map((line) => `    ${colors.cyan('next:')} ${line}`),
+  ].join('\n')
+}
+
+function timelineText(timeline: readonly TimelineEntry[], clock: Clock, { colors }: View): string {
+  const rows = timeline.slice(-most.entries).map(({ time, host, text }) => [clock(time), host ?? '', text])
+  const rest = timeline.length - rows.length
+  return (
+    table(columns('TIME', 'HOST', 'EVENT'), rows, { colors }) +
+    (rest > 0 ? `\n--json also has ${rest} earlier entries.` : '')
+  )
+}
+
+function loadTables({ writers, addresses }: LoadJson, view: View): string[] {
+  const ofWriters = (writers ?? []).map((each) => [
+    each.client ?? '(no name)',
+    each.addresses.join(', ') || '?',
+    numberText(each.writesPerS),
+    bytesText(each.bytesPerS),
+    each.resource === null ? each.prefix || '(no prefix)' : `${each.resource} of Kubernetes`,
+  ])
+  const ofAddresses = addresses
+    .filter((each) => each.receivedBytesPerS + each.sentBytesPerS > 0 || each.connections > 10)
+    .map((each) => [
+      each.address,
+      numberText(each.connections),
+      bytesText(each.receivedBytesPerS),
+      bytesText(each.sentBytesPerS),
+    ])
+  const shown = (head: Column[], rows: string[][]): string[] =>
+    rows.length === 0 ? [] : [table(head, rows.slice(0, most.rows), view)]
+  return [
+    ...shown(columns('CLIENT', 'ADDRESS', 'WRITES/S', 'SIZE/S', 'BELOW'), ofWriters),
+    ...shown(columns('ADDRESS', 'CONNECTIONS', 'TO ETCD/S', 'FROM ETCD/S'), ofAddresses),
+  ]
+}
+
+function examinedText({ hosts, since, until, load }: DiagnosisJson, { colors }: View): string {
+  const read = hosts.filter((host) => host.read).map(({ name }) => name)
+  const lines = numberText(sum(hosts, ({ logLines }) => logLines))
+  const gaps = Map.groupBy(
+    hosts.flatMap(({ name, gaps: own }) => own.map((gap) => ({ name, ...gap }))),
+    ({ message }) => message,
+  )
+  const reads = load.readsPerS === null ? '' : ` (${numberText(load.readsPerS)} a second)`
+  return [
+    `Examined ${listText(read) || 'no host'}: ${lines} log lines from ${fullTime(since)} to ${fullTime(until)},`,
+    'and a sample of disks, processors, memory, network, clients and databases.',
+    `Not visible: the keys and clients of fast reads${reads}, short connections, and clients behind a proxy.`,
+    ...(load.writers === null ? ['The writes by client are unknown, because no WAL could be read.'] : []),
+    ...(load.writers !== null && load.writesRead < 0.95
+      ? [`The writes by client are estimated from ${percent(Math.max(0.01, load.writesRead))} of them.`]
+      : []),
+    ...[...gaps].map(([message, group]) => markedLine('!', group.map(({ name }) => name).join(', '), message, colors)),
+  ].join('\n')
+}
+
+function columns(...titles: string[]): Column[] {
+  return titles.map((title) => ({ title, align: /\/S$|^CONNECTIONS$/.test(title) ? 'right' : 'left' }))
+}
+
+function fullTime(time: string): string {
+  return timeText(Date.parse(time))
+}

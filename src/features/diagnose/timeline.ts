@@ -1,0 +1,53 @@
+import type { Facts } from './facts.ts'
+import type { TimelineEntry } from './model.ts'
+import type { EventKind } from './recording.ts'
+import { jobsAround, jobText, type Job } from './signs/jobs.ts'
+import { bursts, lengthMs, type Span } from './spans.ts'
+import { effectsText, msText } from './wording.ts'
+
+const shown: readonly (readonly [EventKind, TimelineEntry['kind'], string])[] = [
+  ['boot', 'host', 'the host booted'],
+  ['oom-kill', 'host', 'the OOM killer ended a process'],
+  ['disk-error', 'host', 'a disk reported errors'],
+  ['link-down', 'host', 'a network link went down'],
+  ['stop', 'member', 'etcd was stopped'],
+  ['exit', 'member', 'etcd ended'],
+  ['start', 'member', 'etcd started'],
+  ['defrag-begin', 'member', 'a defragmentation began'],
+  ['backup', 'member', 'a client saved a snapshot'],
+  ['no-space', 'member', 'the database reached its quota'],
+]
+
+/** Hosts run many jobs, so only those near an incident or a finding appear. */
+export function timelineOf(facts: Facts, jobs: readonly Job[], found: readonly Span[]): TimelineEntry[] {
+  const near = new Set([...facts.incidents, ...found].flatMap((span) => jobsAround(jobs, span)))
+  const logged = shown.flatMap(([kind, group, text]) =>
+    [...Map.groupBy(facts.signs(kind), ({ host }) => host)].flatMap(([host, signs]) =>
+      bursts(signs, 3000).map(({ fromMs, items: [first] }) =>
+        entry(fromMs, group, host, first?.name ? `${text} (${first.name})` : text),
+      ),
+    ),
+  )
+  return [
+    ...logged,
+    ...facts.incidents.map((span) =>
+      entry(
+        span.fromMs,
+        'incident',
+        null,
+        `${effectsText(facts.effects(span))} within ${msText(Math.max(1000, lengthMs(span)))}`,
+      ),
+    ),
+    ...facts.leaders.map(({ atMs, peer, number }) =>
+      entry(atMs, 'leader', peer ?? null, `new leader, in term ${number}`),
+    ),
+    ...[...near].map((job) => entry(job.fromMs, 'job', job.host, jobText(job))),
+    ...facts.recording.history.map(({ atMs, command }) =>
+      entry(atMs, 'command', null, `an administrator ran "${command}"`),
+    ),
+  ].toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time))
+}
+
+function entry(atMs: number, kind: TimelineEntry['kind'], host: string | null, text: string): TimelineEntry {
+  return { time: new Date(atMs).toISOString(), kind, host, text }
+}

@@ -1,0 +1,32 @@
+import { timeText } from '../../etcd/moment.ts'
+import { countText, durationText } from '../../ui/units.ts'
+import type { Effects } from './model.ts'
+
+export function msText(ms: number): string {
+  return ms < 1000 ? `${Math.ceil(ms)} ms` : durationText(ms)
+}
+
+export function percent(share: number): string {
+  return `${Math.round(100 * share)} %`
+}
+
+export function numberText(number: number): string {
+  return String(number < 10 ? Number(number.toFixed(1)) : Math.round(number)).replaceAll(/\B(?=(\d{3})+$)/g, ',')
+}
+
+export function listText(items: readonly string[]): string {
+  return items.length < 2 ? items.join('') : `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`
+}
+
+export function clockText(timeMs: number): string {
+  return timeText(timeMs).slice(11, 19)
+}
+
+export function belowText(prefix: string | undefined): string {
+  return prefix ? ` below ${prefix}` : ''
+}
+
+export function effectsText({ elections, timeouts, slowRequests }: Effects): string {
+  const counts = Object.entries({ election: elections, 'time-out': timeouts, 'slow request': slowRequests })
+  return listText(counts.flatMap(([name, count]) => (count > 0 ? [countText(count, name)] : [])))
+}

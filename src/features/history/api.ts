@@ -1,0 +1,3 @@
+/** What other features may import from this one. */
+export { readHistories } from './command.ts'
+export { mergeHistories } from './merge.ts'

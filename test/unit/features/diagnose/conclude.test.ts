@@ -1,0 +1,88 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { causes } from '../../../../src/features/diagnose/causes/all.ts'
+import { conclude, exitCodeOf } from '../../../../src/features/diagnose/conclude.ts'
+import type { HostRecord, LogEvent, Recording } from '../../../../src/features/diagnose/recording.ts'
+import { found, recorded } from './recorded.ts'
+
+// What the lab cannot provoke, or only in hours, is added to the recording of an idle cluster.
+
+type Line = [node: number, atS: number, kind: LogEvent['kind'], more?: Partial<LogEvent>]
+
+async function withLog(lines: readonly Line[]): Promise<Recording> {
+  const recording = await recorded('idle')
+  recording.sinceMs = recording.untilMs - 3_600_000
+  for (const [index, host] of recording.hosts.entries()) {
+    const own = lines.filter(([node]) => node === index + 1).toSorted((a, b) => a[1] - b[1])
+    host.completeFromMs = recording.sinceMs
+    host.events = own.map(([, atS, kind, more]) => ({ kind, atMs: recording.sinceMs + 1000 * atS, count: 1, ...more }))
+  }
+  return recording
+}
+
+const everywhere = (atS: number, kind: LogEvent['kind'], more: Partial<LogEvent>): Line[] =>
+  [1, 2, 3].map((node) => [node, atS, kind, more])
+const election = everywhere(101, 'leader', { peer: 'node2', number: 9 })
+const missed = everywhere(100, 'peer-lost', { peer: 'node1' }).slice(1)
+const waited = everywhere(100, 'slow-request', { operation: 'read', tookMs: 4000, keys: 9000, bytes: 1e6 })
+
+// oxfmt-ignore
+test.each<[string, Line[], string[]]>([
+  ['an election without any sign', election, ['no-cause-found']],
+  ['a handover', [[1, 101, 'transfer'], ...election], []],
+  ['large reads that only waited', waited, ['no-cause-found']],
+  ['shared storage', [...waited, ...everywhere(100, 'slow-fsync', { tookMs: 4000 })], ['disk-stall node1 node2 node3']],
+  ['a compaction that waited for a disk', [...waited, [2, 100, 'slow-fsync', { tookMs: 4000 }], [2, 100, 'compaction', { tookMs: 4000 }]], ['disk-stall node2']],
+  ['a revocation that was slow on one member', [[2, 100, 'slow-request', { operation: 'revoke', tookMs: 900 }]], []],
+  ['a deletion that was slow on all', everywhere(100, 'slow-request', { operation: 'delete', tookMs: 900 }), ['large-delete']],
+  ['an OOM kill', [[1, 100, 'oom-kill', { name: 'etcd' }], [1, 100, 'exit', { name: 'KILL' }], ...missed, ...election], ['out-of-memory node1']],
+  ['an OOM kill of another program', [[1, 100, 'oom-kill', { name: 'java' }]], []],
+  ['a full disk', [[1, 100, 'disk-full'], [1, 100, 'exit', { name: 'FAILURE' }]], ['disk-full node1']],
+  ['a reset', [...missed, ...election, [1, 120, 'boot'], [1, 121, 'start'], [1, 122, 'ready']], ['member-crashed node1']],
+  ['a planned reboot', [[1, 100, 'stop'], ...missed, ...election, [1, 120, 'boot'], [1, 121, 'start'], [1, 122, 'ready']], []],
+  ['repeated snapshots', [100, 200, 300].map((atS) => [1, atS, 'snapshot-sent', { peer: 'node3' }]), ['follower-behind node3']],
+  ['a past drift', [100, 130, 160].flatMap((atS) => everywhere(atS, 'clock-drift', { peer: 'node1', tookMs: 9000 }).slice(1)), ['clocks-differ node1']],
+  ['no file descriptors', [[3, 100, 'no-descriptors']], ['connections node3']],
+])('the log of %s', async (_, lines, expected) => {
+  expect(found(await withLog(lines))).toEqual(expected)
+})
+
+test('the manual lists the code of each finding', () => {
+  const page = readFileSync(new URL('../../../../docs/diagnose.md', import.meta.url), 'utf8')
+  const codes = [...causes.map(({ finding }) => finding), 'no-cause-found']
+  expect(new Set(page.match(/(?<=^\| `)[a-z-]+(?=`)/gm))).toEqual(new Set(codes))
+})
+
+test('a cause that returns is one finding', async () => {
+  const { findings } = conclude(await withLog([300, 600, 900].map((atS) => [2, atS, 'slow-fsync', { tookMs: 3000 }])))
+  expect(findings).toMatchObject([{ code: 'disk-stall', occurrences: 3 }])
+})
+
+// oxfmt-ignore
+test.each<[string, (host: HostRecord) => unknown]>([
+  ['clocks-differ node2', (host) => (host.clock = { leastMs: 30_000, mostMs: 30_100 })],
+  ['cpu-starved node2', ({ sample }) => sample && (sample.stolenShare = 0.5)],
+  ['host-paused node2', ({ sample }) => sample?.etcd && (sample.etcd.isSuspended = true)],
+  ['disk-stall node2', ({ sample }) => sample?.etcd && (sample.etcd.blockedShare = 1)],
+  ['network-slow node2', ({ sample }) => sample?.peers.map((link) => (link.roundTripMs = 300))],
+  ['read-flood node2', ({ after }) => after && Object.assign(after.figures, { reads: 1e5, cpuS: 20 })],
+])('a sample with slow requests shows %s', async (expected, change) => {
+  const recording = await withLog([[2, 3595, 'slow-request', { tookMs: 300, count: 30 }]])
+  recording.hosts.slice(1, 2).forEach(change)
+  expect(found(recording)).toEqual([expected])
+})
+
+test('a host that was not read gives exit code 4, and no host at all 1', async () => {
+  const recording = await withLog([])
+  const unread = ({ name }: HostRecord): HostRecord => ({
+    name,
+    member: 'unknown',
+    gaps: ['host'],
+    logLines: 0,
+    completeFromMs: 0,
+    events: [],
+  })
+  const withUnread = (count: number) =>
+    conclude({ ...recording, hosts: recording.hosts.map((host, at) => (at < count ? unread(host) : host)) })
+  expect([0, 1, 3].map((count) => exitCodeOf(withUnread(count)))).toEqual([0, 4, 1])
+})
