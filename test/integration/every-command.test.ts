@@ -66,6 +66,7 @@ test('commands that look at the cluster name every member', async () => {
     space: await run('space'),
     // The verdict depends on the machine.
     check: await run('check', [], { codes: [0, 4] }),
+    diagnose: await run('diagnose', [], { codes: [0, 4] }),
     logs: await run('logs'),
     exec: await run('exec', ['--', 'hostname']),
     'certs list': await run('certs list'),
