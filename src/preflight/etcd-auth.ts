@@ -37,16 +37,22 @@ function needsUndeclared(cluster: Cluster, { etcd }: ReachedHost): boolean {
 function factsOf(cluster: Cluster, { etcd, found }: ReachedHost): ErrorFacts {
   const source = cluster.auth?.root?.password
   if (source === undefined) return undeclared(cluster, found !== undefined)
+  const reset = suggest`auth reset-root ${cluster.nodes.length < 3 && '--allow-downtime'}`
+  // Only a member that etcd-deploy has set up can be restarted.
+  const forgotten =
+    found === undefined
+      ? [`if it is forgotten, ${provide(source, 'a new one')}, and set that, which loses no data: ${reset}`]
+      : []
   if (etcd?.login?.kind === 'wrong')
     return {
       code: 'root-password-wrong',
       message: 'etcd rejects the password of its user root',
-      next: `${provide(source, 'the password that etcd has now')}, then run the same command again`,
+      next: [`${provide(source, 'the password that etcd has now')}, then run the same command again`, ...forgotten],
     }
   return {
     code: 'root-password-missing',
     message: "etcd's auth is on, but the password of its user root is neither at hand nor on the hosts",
-    next: `${provide(source, 'it')}, then run the same command again`,
+    next: [`${provide(source, 'it')}, then run the same command again`, ...forgotten],
   }
 }
 

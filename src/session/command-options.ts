@@ -45,6 +45,8 @@ export function withFile<T extends CommonOptions>(options: T, file: string | und
 
 export const abort = 'cancel the unfinished operation, if it has changed nothing yet'
 export const acceptNewHostKeys = 'accept the keys of hosts that are not in known_hosts'
+export const allowOldAuth =
+  'bring back the users and passwords of the data, and leave authentication off if it was off there'
 export const allowOldPassword = 'set a password of a user again although it was replaced'
 export const allowDowntime = 'continue even if the cluster loses its quorum temporarily'
 export const noSnapshot = 'save no snapshot before the first change'

@@ -18,6 +18,7 @@ by_certificate() {
   timeout -k 1 20 "$etcdctl" --endpoints="$url" --cacert="$folder/ca.crt" --cert="$folder/root.crt" --key="$folder/root.key" "$@" 2>&1
 }
 
+: >"$folder.stopped"
 state 'stopping the member'
 systemctl stop "$unit"
 (
@@ -44,6 +45,7 @@ state starting
 restarts_before=0
 begin_job start
 await_member "$deadline" '' || { report; exit 1; }
+rm -f -- "$folder.stopped"
 if [ -z "$failure" ]; then
   answer=$(sed -n 1p "$password" | "$LOGIN_ETCDCTL" --user=root --dial-timeout=20s --command-timeout=20s get etcd-deploy/any 2>&1) ||
     failure=${answer##*"$nl"}

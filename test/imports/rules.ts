@@ -21,7 +21,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'index.ts': { imports: ['api', 'features', 'steps', ...upToDesired], types: [host] },
   api:        { imports: ['features', 'steps', ...upToDesired], types: [host] },
   cli:        { imports: ['features/all.ts', 'session', 'ui', 'inventory/load.ts'], types: ['features'], packages: [commander] },
-  features:   { imports: ['../playbooks', 'session', ...upToUi], types: [host, state], packages: [commander, 'age-encryption', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', 'zxcvbn'] },
+  features:   { imports: ['../playbooks', 'session', ...upToUi], types: [host, state], packages: [commander, 'age-encryption', 'bcryptjs', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', 'zxcvbn'] },
   session:    { imports: [state, ...upToUi], types: [host], packages: [commander, 'p-limit', 'zod'] },
   ui:         { imports: ['engine/command-traits.ts'], types: ['engine/events.ts', model], packages: ['chalk', 'get-east-asian-width', 'listr2'] },
   preflight:  { imports: upToDesired, types: [host, state] },

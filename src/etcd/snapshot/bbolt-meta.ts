@@ -14,18 +14,23 @@ export interface DatabaseMeta {
 /** Size of the header of each page. */
 export const headerBytes = 16
 
-/** There are two meta pages. The newest valid one counts. */
 export function readMeta(read: ReadBytes, sizeBytes: number): DatabaseMeta {
+  const { txid: _, ...meta } = readNewestMeta(read, sizeBytes)
+  return meta
+}
+
+/** There are two meta pages. The newest valid one counts. */
+export function readNewestMeta(read: ReadBytes, sizeBytes: number): DatabaseMeta & { txid: bigint } {
   const first = 2 * smallestPage > sizeBytes ? undefined : metaAt(read, 0)
   // If the first one is damaged, the page size is unknown, so the second one can begin at several places.
   const places = (first === undefined ? pageSizes : [first.pageSize]).filter((size) => 2 * size <= sizeBytes)
   const metas = [first, ...places.map((size) => metaAt(read, size))].filter((meta) => meta !== undefined)
   const [newest] = metas.toSorted((a, b) => (a.txid < b.txid ? 1 : -1))
   if (newest === undefined) throw new BrokenDatabase('it does not begin like a database of etcd')
-  const { pageSize, pages, root, littleEndian } = newest
+  const { pageSize, pages } = newest
   if (pages * pageSize > sizeBytes)
     throw new BrokenDatabase(`its database needs ${pages * pageSize} bytes, but the file has only ${sizeBytes}`)
-  return { pageSize, pages, root, littleEndian }
+  return newest
 }
 
 const smallestPage = 512

@@ -6,17 +6,26 @@ import type { OnRecord } from './changes.ts'
 /** A key with its value in a leaf, or with its page in a branch. */
 type Entry = readonly [key: Buffer, value: Buffer]
 type Child = readonly [key: Buffer, page: number]
+type PutPage = (page: Buffer, position: number) => void
 
 /** Writes a new bbolt database from records in the order of their keys. It keeps one leaf in memory, and one key for each branch. */
 export class DatabaseWriter {
-  readonly #descriptor: number
+  readonly #put: PutPage
+  readonly #lastTxid: bigint | undefined
   readonly #pageSize: number
   readonly #littleEndian: boolean
   readonly #buckets: Entry[] = []
-  #pages = freelistPage + 1
+  #pages: number
 
-  constructor(descriptor: number, { pageSize, littleEndian }: Pick<DatabaseMeta, 'pageSize' | 'littleEndian'>) {
-    this.#descriptor = descriptor
+  /** `to`: an open file, or the receiver of the pages. With `after`, they continue an existing database. */
+  constructor(
+    to: number | PutPage,
+    { pageSize, littleEndian }: Pick<DatabaseMeta, 'pageSize' | 'littleEndian'>,
+    after?: { pages: number; txid: bigint },
+  ) {
+    this.#put = typeof to === 'number' ? (page, position) => writeAll(to, page, position) : to
+    this.#pages = after?.pages ?? freelistPage + 1
+    this.#lastTxid = after?.txid
     this.#pageSize = pageSize
     this.#littleEndian = littleEndian
   }
@@ -28,11 +37,19 @@ export class DatabaseWriter {
     this.#buckets.push([Buffer.from(name, 'latin1'), header])
   }
 
+  /** Takes over a bucket of the existing database, with its value in the root. */
+  keep(name: Buffer, value: Buffer): void {
+    this.#buckets.push([name, value])
+  }
+
   /** Returns the size of the database. */
   finish(): number {
     const littleEndian = this.#littleEndian
     const root = this.#tree((add) => this.#buckets.forEach(([name, header]) => add(name, header)), holdsBucket)
-    this.#write(this.#blank(headerBytes), flag.freelist, 0, freelistPage)
+    const last = this.#lastTxid
+    if (last === undefined) this.#write(this.#blank(headerBytes), flag.freelist, 0, freelistPage)
+    // Without a list, bbolt looks for the free pages itself. The first meta page has the even transactions.
+    const [freelist, txid] = last === undefined ? [freelistPage, 0n] : [noFreelist, (last | 1n) + 1n]
     for (const id of [0, 1]) {
       const page = this.#blank(headerBytes)
       const meta = page.subarray(headerBytes)
@@ -40,7 +57,7 @@ export class DatabaseWriter {
       for (const [index, value] of [magic, formatVersion, this.#pageSize].entries())
         view.setUint32(4 * index, value, littleEndian)
       // The root bucket and its counter, the list of free pages, the number of pages, the transaction.
-      for (const [index, value] of [root, 0, freelistPage, this.#pages, id].entries())
+      for (const [index, value] of [root, 0, freelist, this.#pages, txid + BigInt(id)].entries())
         view.setBigUint64(16 + 8 * index, BigInt(value), littleEndian)
       view.setBigUint64(56, fnv1a(meta.subarray(0, 56)), littleEndian)
       this.#write(page, flag.meta, 0, id)
@@ -122,7 +139,7 @@ export class DatabaseWriter {
     view.setUint16(8, flags, this.#littleEndian)
     view.setUint16(10, count, this.#littleEndian)
     view.setUint32(12, span - 1, this.#littleEndian)
-    writeAll(this.#descriptor, page, id * this.#pageSize)
+    this.#put(page, id * this.#pageSize)
     this.#pages = Math.max(this.#pages, id + span)
     return id
   }
@@ -142,3 +159,4 @@ const holdsBucket = 1
 const elementBytes = 16
 /** It follows the two meta pages, and is empty. */
 const freelistPage = 2
+const noFreelist = 2n ** 64n - 1n

@@ -1,6 +1,9 @@
 /** What other features may import from this one. */
 export { clientLogin, type ClientLogin } from './client-login.ts'
+export { changeLines } from './restored/changes.ts'
+export { withUnreadHashes } from './restored/hashes.ts'
+export { keepPasswords, passwordProblems, restoredUsers, type RestoredUsers } from './restored/users.ts'
 export { replacedPasswords } from './status/read.ts'
 export type { AuthStatus } from './status/section.ts'
 export { authOptionsOf } from './users/inventory-value.ts'
-export { readAuth, type FoundAuth } from './users/read.ts'
+export { memberForAuth, readAuth, readAuthOn, type FoundAuth } from './users/read.ts'

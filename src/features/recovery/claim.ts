@@ -50,6 +50,14 @@ function argumentsOf(is: Values, cluster: Cluster) {
     source: data.optional(),
     rescued: data.optional(),
     onHost: file.refine((each) => isOwnData(cluster, each)).optional(),
+    oldUsers: is
+      .object({
+        databases: is.list(file.refine((each) => isOwnData(cluster, each))),
+        // A host cannot make a restore leave authentication off.
+        wasOn: is.literal(true).optional().catch(undefined),
+      })
+      .optional()
+      .catch(undefined),
     raise: is.count.optional(),
     hasNewCa: is.literal(true).optional(),
   })

@@ -1,7 +1,14 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '../../base/errors.ts'
-import { abort, noSnapshot, skipHashCheck, useBackup, withHostOptions } from '../../session/command-options.ts'
+import {
+  abort,
+  allowOldAuth,
+  noSnapshot,
+  skipHashCheck,
+  useBackup,
+  withHostOptions,
+} from '../../session/command-options.ts'
 import { declareCommand } from '../../session/declare-command.ts'
 
 const at = "the data of this time, from a backup and the journal: 14:02, '2026-03-01 14:02' or '10m ago'"
@@ -22,6 +29,7 @@ export function addRecover(root: Command, end: (code: ExitCode) => void): void {
     .option('--cluster-id <id>', 'with a directory in --from: choose the cluster, if there are copies of several')
     .option('--no-journal', noJournal)
     .option('--skip-hash-check', `with --from: ${skipHashCheck}`)
+    .option('--allow-old-auth', allowOldAuth)
     .action(async (options) => end(await (await import('./recover/command.ts')).recover(options)))
 }
 
@@ -65,6 +73,7 @@ export function addSnapshotRestore(root: Command, end: (code: ExitCode) => void)
     .option('--cluster-id <id>', 'without a file or name: choose the cluster, if there are backups of several')
     .option('--gone <nodes>', 'confirm that these hosts are dead or switched off (names, separated by commas)')
     .option('--skip-hash-check', skipHashCheck)
+    .option('--allow-old-auth', allowOldAuth)
     .option('--no-snapshot', `with --replace: ${noSnapshot}`)
     .option('--use-backup', `with --replace: ${useBackup}`)
     .option('--abort', 'cancel an unfinished --replace, if the old cluster still has its data')

@@ -103,7 +103,7 @@ function memberStatus(
     role: roleOf(member, term),
     ...verdict,
     hostReached: member.host !== undefined,
-    version: member.status?.version ?? null,
+    version: member.status?.version ?? member.metrics?.version ?? null,
     db: database(member),
     alarms: member.alarms?.map((kind) => alarmStatus(kind, cluster)) ?? null,
     raft: raft(member, index),

@@ -54,7 +54,7 @@ export async function keptPassword(
 }
 
 /** The checksum of a file appears in scripts, which sudo may record. The second line makes it slow to guess the password from it. */
-async function passwordFile(password: Secret, salt: string): Promise<PasswordFile> {
+export async function passwordFile(password: Secret, salt: string): Promise<PasswordFile> {
   const hash = await promisify<string, string, number, Buffer>(scrypt)(password.reveal(), salt, 32)
   return new Secret(Buffer.from(`${password.reveal()}\n${hash.toString('hex')}\n`))
 }

@@ -1,6 +1,10 @@
+import { join } from 'node:path'
 import { expect } from 'vitest'
 import { putByToken, tokenOf } from '../../integration/auth/clients.ts'
+import { pollAsOutsider } from '../../integration/auth/outsider.ts'
+import { expectDone } from '../../integration/support/run-events.ts'
 import { tlsOf } from '../../integration/support/store.ts'
+import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
 
@@ -28,6 +32,31 @@ export const authOperations: readonly Operation[] = [
             expect(await putByToken(host, tls, token, '/service/x'), host).toBe('ok')
             expect(await putByToken(host, tls, token, '/other'), host).toContain('permission denied')
           }
+        },
+      }
+    },
+  },
+  {
+    command: 'snapshot restore',
+    variant: 'from before authentication',
+    clients: 'none',
+    long: true,
+    resets: true,
+    leavesOther: true,
+    async begin(cluster) {
+      await cluster.renew({ tls: { clients: { db: { cn: false } } } })
+      const { site } = cluster
+      const [file, tls] = [join(site.folder, `open-${Date.now()}.db`), await tlsOf(site, 'db')]
+      await hostOutput('node1', 'etcdctl user add root:leaked && etcdctl user grant-role root root')
+      await expectDone(site.run(['snapshot save', file]))
+      // The inventory has no auth, so only the old members know the setting and the password.
+      await hostOutput('node1', 'etcdctl user passwd root --interactive=false && etcdctl auth enable', `${password}\n`)
+      const outsider = pollAsOutsider(hosts, tls, { root: 'leaked' })
+      return {
+        args: ['--replace', file, '--yes'],
+        async end() {
+          await outsider.expectNeverServed()
+          for (const host of hosts) expect(await tokenOf(host, tls, 'root', password), host).toBeDefined()
         },
       }
     },

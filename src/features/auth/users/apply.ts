@@ -14,6 +14,7 @@ import { runStages } from '../../../session/run-stages.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 import { stage } from '../../../steps/playbook.ts'
 import { etcdctl } from '../../../steps/wrappers.ts'
+import { storedState } from '../stored.ts'
 import { warnOfOldTokens } from '../tokens/warnings.ts'
 import { changesOf } from './changes.ts'
 import { differencesOf, turnOn, type Difference } from './differences.ts'
@@ -90,6 +91,9 @@ export async function applyDifferences(
       if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
       return foundIn(node, readings)
     })
+    const { isOn, clusterId, revision } = found
+    if (store !== undefined && isOn && revision !== undefined)
+      await storedState.write(store, { ...storedState.read(store), lastChange: { clusterId, revision } })
     refuseRemaining(node, decide(found))
     return differences
   } finally {

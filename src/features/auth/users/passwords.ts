@@ -78,13 +78,12 @@ export async function recordingPasswords<T>(
   change: () => Promise<T>,
 ): Promise<T> {
   if (store === undefined || after.size === 0) return change()
-  const before = storedState.read(store)?.passwords ?? []
   const [during, final] = [recordedHashes(store, clusterId), recordedHashes(store, clusterId)]
   for (const [user, password] of after) {
     final.delete(user)
     if (password === 'none') continue
     during.set(user, '')
-    final.set(user, await addToHistory(store, user, password, before.find((each) => each.user === user)?.hash))
+    final.set(user, await notePassword(store, user, password))
   }
   const record = (hashes: ReadonlyMap<string, string>): Promise<void> => {
     const passwords = [...hashes].map(([user, hash]) => ({ user, hash }))
@@ -94,6 +93,12 @@ export async function recordingPasswords<T>(
   const result = await change()
   await record(final)
   return result
+}
+
+/** From now on, the earlier passwords of the user count as replaced. Returns the hash. */
+export function notePassword(store: PkiStore, user: string, password: Secret): Promise<string> {
+  const before = storedState.read(store)?.passwords?.find((each) => each.user === user)
+  return addToHistory(store, user, password, before?.hash)
 }
 
 function invalidPassword(user: string, source: SecretSource, password: string): DeployError | undefined {

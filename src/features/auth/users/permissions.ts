@@ -1,14 +1,10 @@
+import type { Permission } from '../../../etcd/snapshot/auth-store.ts'
 import { accesses } from '../../../inventory/auth-names.ts'
 import type { Keys, RoleOptions } from '../../../inventory/define.ts'
 
 export type Access = (typeof accesses)[number]
 
-/** A permission as etcd stores it. An empty `end` means one key, and a zero byte means no end. */
-export interface Permission {
-  access: Access
-  key: Buffer
-  end: Buffer
-}
+export type { Permission }
 
 type Range = Omit<Permission, 'access'>
 

@@ -19,6 +19,8 @@ import type { Permission } from './permissions.ts'
 /** The users and roles that etcd has. */
 export interface FoundAuth {
   isOn: boolean
+  /** Rises with each change of a user or role. etcd shows it from 3.5 on. */
+  revision?: number
   /** In decimal. Empty for a cluster that does not exist yet. */
   clusterId: string
   /** The roles of each user. */
@@ -90,10 +92,10 @@ export function parseAuth(host: string, stdout: string, stderr = ''): FoundAuth 
   const state = answers.get('state') ?? answers.get('login')
   // etcdctl has no exit code of its own for a refused login.
   const isRefused = state?.isOk === false && state.output.includes('authentication failed')
-  const isOn = isRefused || jsonOf(state, stateAnswer).enabled
+  const { enabled: isOn, authRevision: revision } = isRefused ? { enabled: true } : jsonOf(state, stateAnswer)
   // The ID exceeds the precision of JSON.parse.
   const clusterId = [...answers.values()].map(({ output }) => /"cluster_id":"?(\d+)/.exec(output)?.[1]).find(Boolean)
-  return { isOn, clusterId: clusterId ?? '', users, roles }
+  return { isOn, ...(revision && { revision }), clusterId: clusterId ?? '', users, roles }
 }
 
 const tried = 'read the users and roles'
@@ -103,7 +105,7 @@ const bytes = z
   .string()
   .default('')
   .transform((base64) => Buffer.from(base64, 'base64'))
-const stateAnswer = z.object({ enabled: z.boolean().default(false) })
+const stateAnswer = z.object({ enabled: z.boolean().default(false), authRevision: z.int().min(0).optional() })
 const userAnswer = z.object({ roles: z.array(z.string()).default([]) })
 const roleAnswer = z.object({
   perm: z

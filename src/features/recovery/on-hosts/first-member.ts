@@ -11,15 +11,17 @@ import { contextOf, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
 import { configuration } from '../../../steps/configuration.ts'
 import { stage } from '../../../steps/playbook.ts'
+import type { RestoredUsers } from '../../auth/api.ts'
 import { proveWrites } from '../restore/prove-writes.ts'
 import { restorationOf, startOver, type Restoration } from '../restore/recorded.ts'
 import { restoreData } from '../restore/steps.ts'
+import { usersForFirst } from '../users/settle.ts'
 import { among, runAmong, type Forming } from './forming.ts'
 import { findFile, type HostFile } from './host-file.ts'
 import { uploadTo } from './upload.ts'
 
 /** Restores the data of the first member, and records the new cluster in `pki/`. Until then its unit is disabled, so that no boot starts it. */
-export async function restoreFirst(forming: Forming): Promise<void> {
+export async function restoreFirst(forming: Forming): Promise<RestoredUsers | undefined> {
   const { session, running, source } = forming
   const { cluster } = session
   const recorded = restorationOf(running.intent.operation)
@@ -32,12 +34,14 @@ export async function restoreFirst(forming: Forming): Promise<void> {
   ]
   const restores = desiredSnapshot({ ...source, path }, recorded)
   const observed = await runAmong(forming, [source.host], stages, { may: 'form', restores })
+  const users = await usersForFirst(session, recorded, source.host)
   const token = clusterTokenOn(cluster, reached(observed, source.host)) ?? ''
   const first = among(forming, [source.host]).cluster.nodes
   const urls = first.map((node) => peerUrl(cluster, node))
   const store = await session.state.openPki()
   await store?.rememberEtcdRevision((recorded.source?.revision ?? 0) + (recorded.raise ?? 0))
   await store?.rememberFormed({ clusterId: idsOfNewCluster(urls, token).clusterId, token, formedAt: new Date() })
+  return users
 }
 
 /** Starts the cluster of one, and clears the alarms that came with its data. */

@@ -1,6 +1,7 @@
 import { observeHosts } from '../../../observe/hosts.ts'
 import { memberList } from '../../../observe/members.ts'
-import { reachedHosts } from '../../../observe/state.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { RestoredUsers } from '../../auth/api.ts'
 import { restorationOf } from '../restore/recorded.ts'
 import { restoreFirst, startFirst } from './first-member.ts'
 import type { Forming } from './forming.ts'
@@ -9,17 +10,24 @@ import { awaitMembers, joinOrder, joinOthers, removeLost } from './other-members
 
 /**
  * Restores one member, starts it as a cluster of one, and lets the others join. etcd then moves the data itself. Once that member may have
- * served, nothing is restored again.
+ * served, nothing is restored again. Returns the users if this run has decided them.
  */
-export async function formThroughFirst(forming: Forming): Promise<void> {
-  const { session, running, source } = forming
-  const { cluster } = session
-  let observed = await observeHosts(session)
+export async function formThroughFirst(forming: Forming): Promise<RestoredUsers | undefined> {
+  const { session, running } = forming
+  const observed = await observeHosts(session)
   const store = await session.state.openPki()
-  if (!mayHaveServed(restorationOf(running.intent.operation), store, observed)) await restoreFirst(forming)
+  const isRestored = mayHaveServed(restorationOf(running.intent.operation), store, observed)
+  const users = isRestored ? undefined : await restoreFirst(forming)
+  await startAll(forming, observed)
+  return users
+}
+
+async function startAll(forming: Forming, before: ObservedState): Promise<void> {
+  const { session, source } = forming
+  const { cluster } = session
   // No member is added before the first has recorded the cluster on its host.
-  const hasStarted = reachedHosts(observed).some(([, { formed }]) => formed !== undefined)
-  if (hasStarted) observed = await removeLost(forming, await awaitMembers(forming, observed))
+  const hasStarted = reachedHosts(before).some(([, { formed }]) => formed !== undefined)
+  const observed = hasStarted ? await removeLost(forming, await awaitMembers(forming, before)) : before
   if (hasStarted && memberList(observed)?.length !== 1) return joinOthers(forming, joinOrder(cluster, observed))
   await startFirst(forming)
   const waiting = cluster.nodes.map(({ name }) => name).filter((name) => name !== source.host)

@@ -15,23 +15,41 @@ export type StoredFacts = Required<Pick<SnapshotFacts, 'totalSizeBytes' | 'clust
   compacted: number
 }
 
-/** Reads a file that does not change, and leaves it on its host. Throws `BrokenDatabase`. */
-export function readFacts({ connections, signal }: Session, { host, path, sizeBytes }: HostFile): Promise<StoredFacts> {
+export type PageReader<T> = (read: ReadBytes, sizeBytes: number) => T
+
+export function readFacts(session: Session, file: HostFile): Promise<StoredFacts> {
+  return readOnHost(session, file, factsOf)
+}
+
+/** Reads a few pages of a file that does not change, and leaves it on its host. Throws `BrokenDatabase`. */
+export function readOnHost<T>(
+  { connections, signal }: Session,
+  { host, path, sizeBytes }: HostFile,
+  reader: PageReader<T>,
+): Promise<T> {
   const what = `read the header of ${path}`
-  return factsFrom(sizeBytes, async (position, length) => {
-    const text = 'dd if="$1" skip="$2" count="$3" iflag=skip_bytes,count_bytes bs=64K status=none | base64 -w 0'
+  return readInParts(reader, sizeBytes, async (position, length) => {
+    const text = 'dd if="$1" skip="$2" count="$3" iflag=skip_bytes,count_bytes bs=64K status=none'
     const script = { text, args: [path, String(position), String(length)] }
-    const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 60_000 })
+    const chunks: Buffer[] = []
+    let received = 0
+    // The pages have keys and hashes of passwords, so they pass beside sudo, which may record all other output.
+    const stdoutTo = (chunk: Uint8Array): void => {
+      if ((received += chunk.length) > length) throw new BrokenDatabase('its host has sent too many bytes')
+      chunks.push(Buffer.from(chunk))
+    }
+    const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 60_000, stdoutTo })
     if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
-    return Buffer.from(result.stdout, 'base64')
+    return Buffer.concat(chunks)
   })
 }
 
 /** The reader of databases cannot wait, so it starts again after each part that it lacks was fetched. */
-export async function factsFrom(
+export async function readInParts<T>(
+  reader: PageReader<T>,
   sizeBytes: number,
   fetch: (position: number, length: number) => Promise<Uint8Array>,
-): Promise<StoredFacts> {
+): Promise<T> {
   const parts: { at: number; bytes: Uint8Array }[] = []
   const read: ReadBytes = (position, length) => {
     const part = parts.find(({ at, bytes }) => at <= position && position + length <= at + bytes.length)
@@ -41,7 +59,7 @@ export async function factsFrom(
   let fetched = 0
   for (;;) {
     try {
-      return factsOf(read, sizeBytes)
+      return reader(read, sizeBytes)
     } catch (error) {
       if (!(error instanceof NotFetched)) throw error
       if (fetched > mostBytes) throw new BrokenDatabase('its header is too large')
@@ -54,7 +72,7 @@ export async function factsFrom(
 }
 
 const partBytes = 32 * 1024
-const mostBytes = 2 * 1024 * 1024
+const mostBytes = 8 * 1024 * 1024
 
 class NotFetched extends Error {
   readonly position: number
@@ -67,7 +85,7 @@ class NotFetched extends Error {
   }
 }
 
-function factsOf(read: ReadBytes, sizeBytes: number): StoredFacts {
+export function factsOf(read: ReadBytes, sizeBytes: number): StoredFacts {
   const meta = readMeta(read, sizeBytes)
   const database = new Database(read, meta)
   let clusterVersion: string | null = null

@@ -21,6 +21,6 @@ export function recover(options: RecoverOptions): Promise<ExitCode> {
     name: recoverName,
     source: options.from,
     suspend: remainderForRecover,
-    plan: (session, found) => planRecovery(session, options, found),
+    plan: (session, found, leave) => planRecovery(session, options, found, leave),
   })
 }

@@ -2,6 +2,9 @@ import { DeployError } from '../../../base/errors.ts'
 import { compareVersions } from '../../../etcd/releases/versions.ts'
 import { pushedVersion } from '../../../observe/pushed-binaries.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
+import type { Data } from '../restore/data.ts'
+import type { Situation } from '../restore/situation.ts'
+import { databasesOn, type Place } from '../users/read.ts'
 import { largestDatabase } from '../restore/database-sizes.ts'
 import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
 import type { Session } from '../../../session/session.ts'
@@ -13,7 +16,7 @@ export async function expectedData(
   observed: ObservedState,
   sources: readonly Found[],
   from: string | undefined,
-): Promise<SnapshotFacts> {
+): Promise<SnapshotFacts | Data> {
   const usable = sources.filter(({ name, isOfOtherCluster }) =>
     from === undefined ? isOfOtherCluster !== true : name === from,
   )
@@ -29,6 +32,17 @@ export async function expectedData(
     clusterVersion: versions.toSorted(compareVersions)[0] ?? null,
     authEnabled: hosts.some(({ etcd }) => etcd?.refusesReads === true && (etcd.status?.errors ?? []).length === 0),
   }
+}
+
+/** Returns undefined if the data is that of the newest survivor, which is not chosen yet. */
+export async function placeOf(
+  { session, survivors }: Situation,
+  data: SnapshotFacts | Data,
+  from: string | undefined,
+): Promise<Place | undefined> {
+  if ('onHost' in data) return data.onHost
+  if ('sha256' in data) return data
+  return from !== undefined && survivors.includes(from) ? (await databasesOn(session, [from]))[0] : undefined
 }
 
 /** The warnings of a replay belong before the question. Its failure matters only if it is chosen, and is reported then. */

@@ -32,19 +32,25 @@ import { namesOf } from '../restore/members.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
-import type { Reading } from '../restore/run.ts'
+import type { Leave, Reading } from '../restore/run.ts'
 import { situationOf, type Situation } from '../restore/situation.ts'
 import type { Session } from '../../../session/session.ts'
+import { announceUsers } from '../users/announce.ts'
 import { checkHostsAreLeft, checkNoLeader, checkQuorumIsLost, checkSameRecovery, checkStillStopped } from './checks.ts'
 import { noChoice, sourceText } from './choose.ts'
 import type { RecoverOptions } from './command.ts'
-import { expectedData } from './expected-data.ts'
+import { expectedData, placeOf } from './expected-data.ts'
 import { lostRestore } from './after-lost-restore.ts'
 import { findSources } from './sources.ts'
 import { takeNewest } from './take-newest.ts'
 import { recoverName } from '../operation-names.ts'
 
-export async function planRecovery(whole: Session, options: RecoverOptions, read: Reading): Promise<Plan> {
+export async function planRecovery(
+  whole: Session,
+  options: RecoverOptions,
+  read: Reading,
+  leave: Leave,
+): Promise<Plan> {
   await refuseLiveRun(whole)
   const store = await whole.state.openPki()
   const lost = await lostRestore(whole, options, read, store)
@@ -62,7 +68,9 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
       `for a backup on the hosts, give its name in --from; to see the names: ${suggest`backup list`}`,
     )
   const withoutJournal = options.journal === false || earlier?.withoutJournal
-  const command = words`recover ${goneOption(now)} ${withoutJournal === true && '--no-journal'}`
+  const hasOldAuth = options.allowOldAuth ?? settled?.hasOldAuth
+  const oldAuth = hasOldAuth === true && '--allow-old-auth'
+  const command = words`recover ${goneOption(now)} ${withoutJournal === true && '--no-journal'} ${oldAuth}`
   const skipHashCheck = options.skipHashCheck === true
   const chosenId = ofCopies !== undefined && words`--cluster-id ${ofCopies}`
   const chosen = from !== undefined && words`--from ${from} ${skipHashCheck && '--skip-hash-check'} ${chosenId}`
@@ -70,7 +78,7 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
   const record = await recordOf(whole, found, now, {
     name: recoverName,
     finish,
-    args: { from, ofCopies, withoutJournal },
+    args: { from, ofCopies, withoutJournal, hasOldAuth },
   })
   const { replaced } = restorationOf(record)
   const attempts = [earlier, replaced && restorationOf(replaced)].flatMap((each) => (each?.onHost ? [each] : []))
@@ -116,17 +124,18 @@ export async function planRecovery(whole: Session, options: RecoverOptions, read
       for (const source of sources) emit({ type: 'note', message: `found ${sourceText(source)}` })
       const expected = await expectedData(session, observed, sources, from)
       refuse(session, await checkRestore(session, expected))
+      const users = await announceUsers(now, restorationOf(record), await placeOf(now, expected, from))
       warnOfReplaced(session, record)
       warnOfV2Keys(session, observed)
       await confirmGone(now, named, finish)
       if (earlier === undefined || found.wasClaimed === true) await confirmRecovery(now, from)
       await updateOlderPki(now)
       const taken = await takeNewest(session, sources, search, expected)
-      return { ...taken, raise: await raiseFor(now, taken.source.revision) }
+      return { ...taken, ...users, raise: await raiseFor(now, taken.source.revision) }
     },
     ...withoutGoneNodes(whole, now),
     run: (_, about) =>
-      formCluster(session, options, about, { moreProblems: (later) => checkStillStopped(later, survivors) }),
+      formCluster(session, options, about, { leave, moreProblems: (later) => checkStillStopped(later, survivors) }),
     report: (_, outcome, { intent }) => reportRecovery(now, restorationOf(intent.operation), outcome.observed),
   }
 }

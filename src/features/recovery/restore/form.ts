@@ -19,6 +19,8 @@ import { findSource } from '../on-hosts/first-member.ts'
 import { formThroughFirst } from '../on-hosts/form.ts'
 import { removeUploads } from '../on-hosts/upload.ts'
 import { readSnapshot } from './data.ts'
+import { userProblems, usersForAll } from '../users/settle.ts'
+import type { Leave } from './run.ts'
 import { proveWrites } from './prove-writes.ts'
 import { restorationOf, startOver, type DataFile } from './recorded.ts'
 import { endAbandoned } from './start-over.ts'
@@ -27,6 +29,7 @@ import { highestRevision } from '../../../observe/highest-revision.ts'
 import { afterRun } from '../../../session/after-run.ts'
 
 interface Extras {
+  leave: Leave
   /** The source, if the command has read it already. */
   snapshot?: SnapshotToRestore | undefined
   /** Further reasons not to end the old cluster. */
@@ -38,18 +41,22 @@ export async function formCluster(
   session: Session,
   options: ChangeOptions,
   about: RunAbout,
-  { snapshot, moreProblems }: Extras,
+  { snapshot, moreProblems, leave }: Extras,
 ): Promise<Outcome<ObservedState>> {
   const { intent } = about
-  const { onHost } = restorationOf(intent.operation)
-  const restores = onHost === undefined ? await dataForAll(session, intent.operation, snapshot) : undefined
-  await endEarlier(session, intent.operation, moreProblems).catch(async (error: unknown) => {
+  const recorded = restorationOf(intent.operation)
+  const { onHost } = recorded
+  const data = onHost === undefined ? await dataForAll(session, intent.operation, snapshot) : undefined
+  const unfinished = async (error: unknown): Promise<never> => {
     if (!session.signal.aborted) await warnOfUnfinished(session)
     throw error
-  })
+  }
+  await endEarlier(session, intent.operation, moreProblems).catch(unfinished)
+  const users = data && (await usersForAll(session, recorded, data).catch(unfinished))
+  const restores = data && { ...data, patch: users?.patch }
 
   const running = { ...about, getBinaries: binariesForRestore, intent: { ...intent, stays: true } } as const
-  if (onHost !== undefined) await formThroughFirst({ session, options, running, source: onHost })
+  const restored = onHost ? await formThroughFirst({ session, options, running, source: onHost }) : users?.restored
   const { default: playbook } = await import('../../../../playbooks/up.ts')
   const outcome = await runStages(session, playbook.stages, options, {
     ...running,
@@ -58,6 +65,7 @@ export async function formCluster(
   })
   await (await session.state.openPki())?.rememberEtcdRevision(highestRevision(outcome.observed))
 
+  leave(await userProblems(session, recorded, restored, outcome.observed))
   const rejection = await withLocks(session, async (locked) => {
     // A first member has cleared the old alarms already.
     const error = await proveWrites(locked, outcome.observed, restores === undefined ? 0 : restores.alarms)

@@ -35,6 +35,10 @@ export type Restoration = {
   ofCopies?: string | undefined
   /** The user has declined the journal. */
   withoutJournal?: true | undefined
+  /** The databases with the users of the replaced cluster, and whether it had authentication on, if that is known. */
+  oldUsers?: { databases: HostFile[]; wasOn?: boolean | undefined }
+  /** The user wants the users and the authentication that the data has. */
+  hasOldAuth?: true | undefined
   /** `pki/` did not exist before. */
   hasNewCa?: true
   /** The operation that was unfinished before. `--abort` brings its record back. */

@@ -1,7 +1,10 @@
 # Raises the revision far above that of the snapshot if the tool supports it (etcdutl since 3.5.10). Otherwise clients with a watch, such as
 # Kubernetes, would miss changes. Data of an interrupted run is renamed. The new data is moved to `member` only when it is complete, the
-# write-ahead log first. The snapshot is uploaded, unless the last argument names one on this host.
+# write-ahead log first. The snapshot is uploaded, unless an argument after the peer URL names one on this host.
+# Two further arguments are the sizes of a patch that gives it other users.
 # shellcheck disable=SC2030,SC2031 # rename-data.sh runs in a subshell, so that its variables are gone
+
+. ../users/patch-database.sh
 
 data=$1 wal=$2 etcdctl=$3 etcdutl=$4 owner=$5 needed=$6 unproven=$7 raise=$8; shift 8
 source=${5:-}
@@ -16,6 +19,7 @@ free=$(df -Pk "$data" | { read -r _; read -r _ _ _ free _; echo "$free"; })
 [ "${free:-$needed}" -ge "$needed" ] || { echo "$((free / 1024)) MiB free in $data, $((needed / 1024)) MiB needed" >&2; exit 1; }
 mkdir -m 700 -- "$folder"
 [ "$source" ] || install_files
+[ $# -lt 7 ] || patch_database "$folder/db" "$folder/users" "$6" "$7"
 tool=$etcdctl; [ ! -x "$etcdutl" ] || tool=$etcdutl
 set -- snapshot restore "${source:-$folder/db}" "--data-dir=$folder/new" "--name=$1" "--initial-cluster=$2" "--initial-cluster-token=$3" \
   "--initial-advertise-peer-urls=$4"

@@ -5,6 +5,7 @@ import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../../observe/member-data.ts'
 import { withFiles, type ObservedFile } from '../../../observe/state.ts'
 import type { DesiredSnapshot, EtcdStep } from '../../../desired/state.ts'
+import { patchInput } from '../users/patch.ts'
 import { kibToRestore, leastRaise } from './amounts.ts'
 import { changeEach } from '../../../steps/host-change.ts'
 import { shellFile } from '../../../base/shell-file.ts'
@@ -30,7 +31,11 @@ export const restoreData: EtcdStep = {
       const neededKiB = String(kibToRestore(restores.sizeBytes, restores.isOnHost === true ? 1 : 2))
       const raise = String(restores.raise ?? leastRaise)
       const identity = [host, initialCluster(cluster), formation.token, peerUrl(cluster, node)]
-      const options = [`${user}:${group}`, neededKiB, restores.isProven ? '' : 'yes', raise, ...identity]
+      const patch = restores.patch && patchInput(`${data}/${folder}/users`, restores.patch)
+      // A patch removes the checksum. The upload has verified the file.
+      const unproven = restores.isProven && patch === undefined ? '' : 'yes'
+      const options = [`${user}:${group}`, neededKiB, unproven, raise, ...identity]
+      const files = [snapshotFile(`${data}/${folder}/db`, restores), ...(patch ? [patch.file] : [])]
       const args = [data, wal, at.etcdctl, at.etcdutl, ...options]
       return {
         what: `restore the snapshot into ${data}`,
@@ -38,7 +43,7 @@ export const restoreData: EtcdStep = {
         script:
           restores.isOnHost === true
             ? { text: restore, args: [...args, restores.file] }
-            : { text: restore, args, files: [snapshotFile(`${data}/${folder}/db`, restores)] },
+            : { text: restore, args: patch ? [...args, '', ...patch.sizes] : args, files },
         timeoutMs: 1_800_000 + 3 * timeForSize(restores.sizeBytes),
         after: (now) => ({
           hasNoLog: false,

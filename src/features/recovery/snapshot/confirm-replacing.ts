@@ -8,6 +8,7 @@ import { DeployError, specificCode } from '../../../base/errors.ts'
 import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
+import { authProblems } from '../../../preflight/etcd-auth.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import { isLeader } from '../../../observe/members.ts'
 import { reachedHosts } from '../../../observe/state.ts'
@@ -43,6 +44,7 @@ export async function confirmReplacing(
   const { cluster, ask, emit } = session
   const revision = highestRevision(observed)
   const saves = options.snapshot !== false && revision > 0
+  if (options.snapshot !== false && !saves && now.survivors.length > 0) warnOfNoSnapshot(now)
   // Data that was deleted under a running member cannot be renamed, so only a snapshot keeps it.
   const deleted = checkDeletedData(cluster, observed)
   const later = saves && deleted.length === 0 && source.kind === 'backup' ? await laterCopy(now, source) : undefined
@@ -87,6 +89,11 @@ export async function confirmReplacing(
   if (backup !== undefined)
     emit({ type: 'note', message: `to undo the restore: ${suggest`snapshot restore --replace ${backup}`}` })
   return later
+}
+
+function warnOfNoSnapshot({ session: { cluster, emit }, observed }: Situation): void {
+  const { message = 'no member answers', next = [] } = authProblems(cluster, observed)[0]?.error ?? {}
+  emit({ type: 'warning', code: 'no-snapshot', message: `no snapshot of the present data is saved: ${message}`, next })
 }
 
 export function reportUndo({ emit }: Session, saved: string): void {

@@ -19,14 +19,14 @@ export function lossText({ restored, present, changes, now }: Loss): string {
   // A file that was copied is newer than its data.
   const since =
     time === undefined ? 'the snapshot' : restored.kind === 'file' ? `the snapshot, whose file is from ${time},` : time
-  const from = present.revision === undefined ? 'an unknown revision, as no member answers,' : dataText(present)
+  const from = present.revision === undefined ? 'an unknown revision, as no member reports it,' : dataText(present)
   const keys =
     changes === undefined
       ? 'the keys were not compared'
       : `keys that are lost: ${changes.lost}, that get an older value: ${changes.reverted}, that come back: ${changes.returning}`
   const isSame = changes !== undefined && changes.lost + changes.reverted + changes.returning === 0
   // The comparison covers only keys and values.
-  const what = isSame ? 'no key changes, but changes of users, roles and leases' : 'all writes'
+  const what = isSame ? 'no key changes, but changes of leases' : 'all writes'
   return `${what} since ${since} will be lost: the data goes from ${from} to ${dataText(restored)}; ${keys}`
 }
 

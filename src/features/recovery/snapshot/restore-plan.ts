@@ -33,13 +33,14 @@ import {
 } from '../restore/plan.ts'
 import { restorationOf, startOver, type Restoration } from '../restore/recorded.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
-import type { Reading } from '../restore/run.ts'
+import type { Leave, Reading } from '../restore/run.ts'
 import { checkSameMembers, situationOf, type Situation } from '../restore/situation.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { testFile } from '../restore/test-file.ts'
 import { localData } from '../replay/replayed.ts'
 import type { Session } from '../../../session/session.ts'
 import { chooseData, requestOf } from './choose-data.ts'
+import { announceUsers } from '../users/announce.ts'
 import { confirmReplacing, reportUndo } from './confirm-replacing.ts'
 import { checkHostsAreFree, checkIsLost, checkNoCluster, checkSameSnapshot } from './restore-checks.ts'
 import type { RestoreOptions } from './restore.ts'
@@ -51,6 +52,7 @@ export async function planRestore(
   options: RestoreOptions,
   given: Given,
   found: Reading,
+  leave: Leave,
 ): Promise<Plan> {
   await refuseLiveRun(whole)
   const store = await whole.state.openPki()
@@ -63,8 +65,10 @@ export async function planRestore(
   const local = await given.file?.(session)
   warnOfCount(session, now.gone)
   const unproven = local?.snapshot.isProven === false && '--skip-hash-check'
+  const hasOldAuth = options.allowOldAuth ?? settled?.hasOldAuth
+  const oldAuth = hasOldAuth === true && '--allow-old-auth'
   const lineFor = (source: Suggestion, replacing = replaces): string =>
-    suggest`snapshot restore ${replacing && '--replace'} ${source} ${unproven} ${goneOption(now)}`
+    suggest`snapshot restore ${replacing && '--replace'} ${source} ${unproven} ${oldAuth} ${goneOption(now)}`
   const typed = wordsFor(local?.from, given, options)
   const asked = typed.map(quoteFileName).join(' ')
   const named = namedGone(options)
@@ -88,6 +92,7 @@ export async function planRestore(
   const args = {
     from,
     asked,
+    hasOldAuth,
     sha256: here?.sha256,
     source: { label: from, file: here?.file, sha256: here?.sha256, revision },
   }
@@ -102,6 +107,7 @@ export async function planRestore(
     ask: async () => {
       await confirmGone(now, named, finish)
       if (settled !== undefined) return rescueWrites(now)
+      const users = await announceUsers(now, restorationOf(record), 'onHost' in snapshot ? snapshot.onHost : snapshot)
       let copy: Restoration['copy']
       const accept = async (uploaded?: HostFile): Promise<void> => {
         if (clusterId === undefined) return
@@ -113,10 +119,10 @@ export async function planRestore(
       let onHost = 'onHost' in snapshot ? snapshot.onHost : undefined
       if (here !== undefined && staysOnHosts(session.cluster, here)) onHost = await uploadOnce(session, here, accept)
       else await accept()
-      return { onHost, copy, raise: await raiseFor(now, revision) }
+      return { ...users, onHost, copy, raise: await raiseFor(now, revision) }
     },
     ...((clusterId !== undefined || now.gone.length > 0) && withoutGoneNodes(whole, now)),
-    run: (_, running) => formCluster(session, options, running, { snapshot: here }),
+    run: (_, running) => formCluster(session, options, running, { snapshot: here, leave }),
     report: (_, { observed }, { intent }) =>
       report(now, restorationOf(intent.operation), { ...source, request }, observed),
   }

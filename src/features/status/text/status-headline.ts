@@ -49,11 +49,14 @@ function who(status: ClusterStatus, colors: Colors): string {
   return wrong.length === 0 ? counts : `${counts}, but ${colors.red(cleanLine(wrong.join(', ')))}`
 }
 
+const loginCodes = new Set<unknown>(['root-password-wrong', 'root-password-missing', 'auth-without-certificate'])
+
 /** Lists the problems that the count of healthy voters does not show. */
-function wrongBesides({ quorum, members, alarms: all, brokenLinks }: ClusterStatus): string[] {
+function wrongBesides({ quorum, members, alarms: all, brokenLinks, warnings }: ClusterStatus): string[] {
   const ofMembers = members.flatMap(({ alarms: own }) => own ?? [])
   const alarms = [...new Set([...ofMembers, ...(all ?? [])].map(({ kind }) => kind))]
   const alarmed = alarms.length === 0 ? [] : [`alarm ${alarms.join(', ')}`]
+  if (warnings.some(({ code }) => loginCodes.has(code))) alarmed.push('etcd-deploy cannot log in')
   if (quorum.healthy < quorum.voters) return alarmed
   const others = members.filter(({ health }) => health !== 'healthy' && health !== 'alarm')
   const unread = members.filter(({ health, inInventory, hostReached }) => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { BrokenDatabase } from '../../../../../src/etcd/snapshot/bbolt-bytes.ts'
-import { factsFrom } from '../../../../../src/features/recovery/on-hosts/read-facts.ts'
+import { factsOf, readInParts } from '../../../../../src/features/recovery/on-hosts/read-facts.ts'
 import { databaseFile, keyValue, revisionKey } from '../../../etcd/bbolt-file.ts'
 
 const item = (key: string, value: Buffer | string): [Buffer, Buffer] => [Buffer.from(key), Buffer.from(value)]
@@ -23,7 +23,7 @@ test.each([
     ],
   })
   let fetched = 0
-  const facts = await factsFrom(file.length, (position, length) => {
+  const facts = await readInParts(factsOf, file.length, (position, length) => {
     fetched += length
     return Promise.resolve(file.subarray(position, position + length))
   })
@@ -33,5 +33,5 @@ test.each([
 
 test.each([0, 100_000])('a file of which %i zeros arrive is broken', async (length) => {
   const zeros = (): Promise<Uint8Array> => Promise.resolve(new Uint8Array(length))
-  await expect(factsFrom(2 ** 30, zeros)).rejects.toThrow(BrokenDatabase)
+  await expect(readInParts(factsOf, 2 ** 30, zeros)).rejects.toThrow(BrokenDatabase)
 })

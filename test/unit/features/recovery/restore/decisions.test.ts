@@ -49,5 +49,5 @@ test('the loss names time, revisions and keys, and what is unknown', () => {
   expect(lossText({ restored, present: { revision: 125, keys: 21 }, changes, now })).toBe(
     'all writes since 2026-11-21T06:00:00Z (3 hours ago) will be lost: the data goes from revision 125 with 21 keys to revision 121 with 120 keys; keys that are lost: 1, that get an older value: 2, that come back: 100',
   )
-  expect(lossText({ restored, present: { revision: undefined }, now })).toMatch(/no member answers.*not compared$/)
+  expect(lossText({ restored, present: { revision: undefined }, now })).toMatch(/unknown revision.*not compared$/)
 })

@@ -1,0 +1,84 @@
+import { randomBytes } from 'node:crypto'
+
+import { Secret } from '../../../base/secret.ts'
+import type { AuthStore, StoredUser } from '../../../etcd/snapshot/auth-store.ts'
+import { root } from '../../../inventory/auth-names.ts'
+import type { Auth } from '../../../inventory/model.ts'
+import { usersWithRoot, type Passwords } from '../users/passwords.ts'
+import { permissionsOf } from '../users/permissions.ts'
+import { changeLines } from './changes.ts'
+import { bcryptOf, matches } from './hashes.ts'
+
+export interface UserSources {
+  /** What the restored data has. */
+  data: AuthStore
+  /** What the replaced cluster has. Undefined if that is unknown. */
+  present: AuthStore | undefined
+  /** Whether the replaced cluster had authentication on, which may be known without its users. */
+  wasOn: boolean | undefined
+}
+
+export interface Knowledge extends UserSources {
+  auth: Auth | undefined
+  passwords: Passwords
+  /** The passwords of root on the hosts, without replaced ones. Undefined if a certificate is the login. */
+  kept: readonly Secret[] | undefined
+}
+
+export interface Decision {
+  users: AuthStore
+  /** The password of root that the hosts must keep. `isRandom`: no other one was at hand. */
+  login?: { secret: Secret; isRandom: boolean }
+}
+
+/**
+ * Decides the users of a restored cluster. They are those of the replaced cluster, with the roles of the inventory. If
+ * the replaced cluster is unknown, the inventory alone decides, because any user or password in the data may be outdated.
+ */
+export async function decideUsers(known: Knowledge): Promise<Decision> {
+  const { data, present, auth } = known
+  const mustBeOn = present?.isOn ?? known.wasOn ?? auth !== undefined
+  if (auth === undefined && !mustBeOn) return { users: data }
+  const isOn = mustBeOn || data.isOn
+  // The recovery of a survivor takes nothing back, so edits of the inventory wait for `up`.
+  const applies = auth !== undefined && (present === undefined || changeLines(data, present).length > 0)
+  const base = present ?? (applies ? undefined : data)
+  const [users, roles] = [new Map(base?.users), new Map(base?.roles)]
+  if (applies) {
+    if (!roles.has(root)) roles.set(root, [])
+    for (const [name, role] of Object.entries(auth.roles)) roles.set(name, permissionsOf(role))
+    for (const [name, user] of usersWithRoot(auth)) {
+      const before = users.get(name)
+      const hash = before?.hash || (await hashFor(secretOf(known.passwords, name), data.users.get(name)))
+      users.set(name, { ...(hash === '' && before), hash, roles: user.roles })
+    }
+  }
+  const own = users.get(root) ?? { roles: [root], hash: '' }
+  const login = isOn && known.kept !== undefined ? await loginOfRoot(known, known.kept) : undefined
+  if (isOn) users.set(root, login === undefined ? own : { roles: own.roles, hash: await hashFor(login.secret, own) })
+  // With keys of its own, a cluster would accept earlier tokens, unless they have a lower revision.
+  const revision = Math.max(data.revision, present?.revision ?? 0) + 1_000_000
+  return { users: { isOn, revision, users, roles }, ...(login && { login }) }
+}
+
+export function secretOf(passwords: Passwords, user: string): Secret | undefined {
+  const password = passwords.get(user)
+  return password !== undefined && 'secret' in password ? password.secret : undefined
+}
+
+/** The cluster cannot come back without a login of root. So a random password takes the place of a locked one. */
+async function loginOfRoot({ present, passwords }: Knowledge, kept: readonly Secret[]): Promise<Decision['login']> {
+  const declared = secretOf(passwords, root)
+  const all = declared === undefined ? kept : [...kept, declared]
+  const hash = present?.isOn === true ? present.users.get(root)?.hash : undefined
+  for (const secret of all) if (!hash || (await matches(secret, hash))) return { secret, isRandom: false }
+  // etcd has another password than the hosts, so theirs was replaced with etcdctl.
+  if (declared !== undefined && kept.every((each) => each.reveal() !== declared.reveal()))
+    return { secret: declared, isRandom: false }
+  return { secret: new Secret(randomBytes(24).toString('base64url')), isRandom: true }
+}
+
+async function hashFor(secret: Secret | undefined, stored: StoredUser | undefined): Promise<string> {
+  if (secret === undefined) return ''
+  return stored !== undefined && (await matches(secret, stored.hash)) ? stored.hash : bcryptOf(secret)
+}

@@ -1,0 +1,129 @@
+import { DeployError } from '../../../base/errors.ts'
+import { quoteIfNeeded } from '../../../base/quote.ts'
+import { Secret } from '../../../base/secret.ts'
+import { suggest } from '../../../base/suggest.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import { needsPassword } from '../../../etcd/login/layout.ts'
+import type { AuthStore } from '../../../etcd/snapshot/auth-store.ts'
+import { root } from '../../../inventory/auth-names.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { keepOnHosts } from '../../../session/login/keep-on-hosts.ts'
+import { replacementOf } from '../../../session/login/password-history.ts'
+import { keptPassword } from '../../../session/login/passwords.ts'
+import type { Session } from '../../../session/session.ts'
+import { withLocks } from '../../../session/with-locks.ts'
+import { storedState } from '../stored.ts'
+import { comparePasswords, notePassword, type Password } from '../users/passwords.ts'
+import { decideUsers, secretOf, type Decision, type Knowledge, type UserSources } from './decide.ts'
+import { matches, unread } from './hashes.ts'
+
+export type RestoredUsers = Knowledge & Decision
+
+/** Decides the users of a restored cluster, and changes nothing. `clusterId`: that of the replaced cluster, in hex. */
+export async function restoredUsers(
+  session: Session,
+  found: UserSources,
+  clusterId: string | undefined,
+): Promise<RestoredUsers> {
+  const { cluster, reveal } = session
+  const { auth } = cluster
+  const store = auth && (await readableStore(session))
+  const known: Knowledge = {
+    ...found,
+    ...(hasMissedChange(found.present, store, clusterId) && { present: undefined, wasOn: true }),
+    auth,
+    passwords: auth ? await comparePasswords(auth, store, '', { reveal, allowsOld: () => false }) : new Map(),
+    kept: needsPassword(cluster) ? await keptOnHosts(session, store) : undefined,
+  }
+  return { ...known, ...(await decideUsers(known)) }
+}
+
+/** Gives `pki/` and the hosts the passwords that the data is about to get. */
+export async function keepPasswords(session: Session, restored: RestoredUsers): Promise<void> {
+  const { users, present, passwords, login } = restored
+  for (const [name, { hash }] of users.users) {
+    const secret = hash === present?.users.get(name)?.hash ? undefined : secretOf(passwords, name)
+    if (secret === undefined || !(await matches(secret, hash))) continue
+    const store = await readableStore(session)
+    if (store !== undefined) await notePassword(store, name, secret)
+  }
+  if (login !== undefined) await withLocks(session, (locked) => keepOnHosts(locked, login.secret))
+}
+
+/** Names the users that have lost the password of the data, and have not got that of the inventory. */
+export async function passwordProblems({ users, data, present, passwords, login }: RestoredUsers): Promise<Problem[]> {
+  const errors: DeployError[] = []
+  for (const [name, password] of passwords) {
+    const hash = users.users.get(name)?.hash
+    if (hash === undefined || hash === unread || password.kind === 'none') continue
+    const isLogin = name === root && login !== undefined
+    const isSame = hash === data.users.get(name)?.hash
+    if (password.kind === 'keep') {
+      if (hash === '' && !isSame && present?.users.has(name) !== true) errors.push(lockedError(name, password))
+    } else if (hash === '' || (isLogin && login.isRandom)) errors.push(lockedError(name, password))
+    else if (isSame || (isLogin && password.kind === 'missing')) continue
+    else if (!('secret' in password && (await matches(password.secret, hash)))) errors.push(keptError(name, password))
+  }
+  return errors.map((error) => ({ error, warning: true }))
+}
+
+function lockedError(user: string, password: Password): DeployError {
+  const why = 'error' in password ? `: ${password.error.message}` : ''
+  return new DeployError({
+    code: 'user-locked',
+    message: `the restore locks the user ${user}, as its present password is not at hand${why}`,
+    next:
+      password.kind === 'keep'
+        ? `afterwards, set it on a host: sudo etcdctl user passwd -- ${quoteIfNeeded(user)}`
+        : `afterwards, provide the present password or a new one, and set it: ${suggest`up`}`,
+  })
+}
+
+function keptError(user: string, password: Password): DeployError {
+  const why = 'error' in password ? password.error.message : 'the inventory has another one'
+  return new DeployError({
+    code: 'password-not-checked',
+    message: `the user ${user} keeps the password that it had before the restore, which is not at hand: ${why}`,
+    next: `afterwards, provide the present password, and check it: ${suggest`up`}`,
+  })
+}
+
+/** The only survivor may have been down while authentication was turned on, or while a password was changed. */
+function hasMissedChange(
+  present: AuthStore | undefined,
+  store: PkiStore | undefined,
+  clusterId: string | undefined,
+): boolean {
+  const last = storedState.read(store)?.lastChange
+  if (present === undefined || last === undefined || BigInt(last.clusterId).toString(16) !== clusterId) return false
+  return present.revision < last.revision || (present.revision === last.revision && !present.isOn)
+}
+
+/** A damaged record of the passwords must not keep the cluster from coming back. */
+async function readableStore({ state, emit }: Session): Promise<PkiStore | undefined> {
+  const store = await state.openPki()
+  try {
+    storedState.read(store)
+    await replacementOf(store, '', new Secret(''))
+    return store
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error
+    emit({ type: 'warning', message: `replaced passwords are not recognised: ${error.message}` })
+    return undefined
+  }
+}
+
+async function keptOnHosts(session: Session, store: PkiStore | undefined): Promise<Secret[]> {
+  const files = await Promise.all([...session.connections.keys()].map((name) => keptPassword(session, name)))
+  const lines = new Set(
+    files.map(
+      (file) =>
+        Buffer.from(file?.reveal() ?? [])
+          .toString()
+          .split('\n', 1)[0] ?? '',
+    ),
+  )
+  const all = [...lines].filter((line) => line !== '' && Buffer.byteLength(line) <= 72).map((line) => new Secret(line))
+  const replacements = await Promise.all(all.map((secret) => replacementOf(store, root, secret)))
+  return all.filter((_, index) => replacements[index] === undefined)
+}

@@ -1,0 +1,51 @@
+import { fstatSync } from 'node:fs'
+
+import { DeployError } from '../../../base/errors.ts'
+import { readAuthStore, type AuthStore } from '../../../etcd/snapshot/auth-store.ts'
+import { BrokenDatabase } from '../../../etcd/snapshot/bbolt-bytes.ts'
+import { bytesOf } from '../../../etcd/snapshot/file-bytes.ts'
+import { glanceAt } from '../../../etcd/snapshot/snapshot-file.ts'
+import type { NodeName } from '../../../inventory/model.ts'
+import type { Session } from '../../../session/session.ts'
+import { findFile, type HostFile } from '../on-hosts/host-file.ts'
+import { readOnHost, type PageReader } from '../on-hosts/read-facts.ts'
+import { databaseOf } from '../restore/copy-database.ts'
+
+/** A database on the controller or on a host. */
+export type Place = { file: string } | HostFile
+
+export async function readPages<T>(session: Session, place: Place, reader: PageReader<T>): Promise<T> {
+  if ('host' in place) return readOnHost(session, place, reader)
+  return glanceAt(place.file, ({ descriptor }) => reader(bytesOf(descriptor), fstatSync(descriptor).size))
+}
+
+/** Returns undefined if the database is damaged, or if its member has overwritten the pages meanwhile. */
+export function usersIn(session: Session, place: Place): Promise<AuthStore | undefined> {
+  return unlessFailing(session, readPages(session, place, readAuthStore))
+}
+
+/** The databases that the members of these hosts have now. */
+export async function databasesOn(session: Session, hosts: readonly NodeName[]): Promise<HostFile[]> {
+  const found = hosts.map((host) => findFile(session, { host, path: databaseOf(session.cluster, host) }))
+  return (await Promise.all(found)).filter((file) => file !== undefined)
+}
+
+/** The newest users in the databases of one cluster, which may have been renamed. */
+export async function newestUsers(session: Session, databases: readonly HostFile[]): Promise<AuthStore | undefined> {
+  const all = databases
+    .filter(({ host }) => session.connections.has(host))
+    .map(async (database) => {
+      const file = await findFile(session, database)
+      return file && usersIn(session, file)
+    })
+  return (await Promise.all(all))
+    .filter((users) => users !== undefined)
+    .toSorted((a, b) => b.revision - a.revision || Number(b.isOn) - Number(a.isOn))[0]
+}
+
+export function unlessFailing<T>({ signal }: Session, reading: Promise<T>): Promise<T | undefined> {
+  return reading.catch((error: unknown) => {
+    if (signal.aborted || !(error instanceof BrokenDatabase || error instanceof DeployError)) throw error
+    return undefined
+  })
+}
