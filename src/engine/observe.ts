@@ -31,6 +31,7 @@ async function observeHost(observer: Observer, name: string): Promise<HostReadin
       signal: observer.signal,
       timeoutMs: observer.timeoutMs(name),
       afterFailure: 'continue',
+      isProbe: true,
       onLine: collector.onLine,
     })
     return collector.reading(result)

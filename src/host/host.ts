@@ -83,6 +83,8 @@ export interface RunOptions {
   timeoutMs: number
   /** With `stop`, the default, the blocks after a failed one do not run. */
   afterFailure?: 'stop' | 'continue'
+  /** The blocks only read, and are independent of each other. So a further probe can join them. */
+  isProbe?: true
   onBlock?: (index: number, phase: 'begin' | 'end', code?: number) => void
   /** Receives each line of a block's stdout as soon as it is complete. */
   onLine?: (index: number, line: string) => void

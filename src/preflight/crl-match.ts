@@ -42,7 +42,10 @@ export async function lackedRevocations(
   const lists = reachedHosts(observed).flatMap(([, on]) => listOn(on, layoutOf(cluster).clientCrl) ?? [])
   const lacking = lists.filter(({ revoked }) => revoked.some(({ serial }) => !store.isRevoked(serial)))
   const ours = await Promise.all(lacking.map((crl) => isOurs(store, crl)))
-  return lacking.filter((_, index) => ours[index]).flatMap(({ revoked }) => revoked)
+  // During a rotation, a CA that this copy lacks may have signed the list. It then counts for the clients of this copy.
+  const isClient = ({ serial }: Revocation): boolean =>
+    store.issued.some((leaf) => leaf.kind === 'client' && leaf.serial === serial)
+  return lacking.flatMap(({ revoked }, index) => (ours[index] === true ? revoked : revoked.filter(isClient)))
 }
 
 /** An unreadable CRL is replaced, because etcd refuses all clients with it. */

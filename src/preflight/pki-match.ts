@@ -85,7 +85,7 @@ function isOurs(store: PkiStore, leaf: Certificate): boolean {
 }
 
 /** Hosts receive their CAs from `pki/`. So if a host no longer trusts the previous CA, a later copy has removed it. */
-function isPast(store: PkiStore, authorities: readonly Certificate[]): boolean {
+export function isPast(store: PkiStore, authorities: readonly Certificate[]): boolean {
   if (store.next === undefined || authorities.length === 0) return false
   const trusts = (ca: Certificate): boolean => authorities.some((each) => isSameCa(each, ca))
   return trusts(store.ca(store.next, 'peer')) && !store.trust().peer.every(trusts)

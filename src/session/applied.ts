@@ -97,7 +97,7 @@ function withLocalAccess(applied: Described, local: Cluster): Described {
     own === undefined ? machine : { ...machine, ssh: own.ssh, timeouts: own.timeouts }
   // A node whose address was edited may name another host.
   const ownNode = (node: Node): Node | undefined => local.nodes.find((each) => isSamePlace(each, node))
-  const members = nodes.map((node) => access(node, ownNode(node)))
+  const members = nodes.map((node) => access(node, ownNode(node) ?? withOwnLogin(node, local)))
   const ownMachine = ({ name }: Machine): Machine | undefined =>
     [...members, ...machines].find((each) => each.name === name)
   const root = auth?.root && local.auth?.root
@@ -109,6 +109,12 @@ function withLocalAccess(applied: Described, local: Cluster): Described {
       deliveries: deliveries.map((each) => ({ ...each, machine: access(each.machine, ownMachine(each.machine)) })),
     }),
   }
+}
+
+/** With shared state, the record may have the paths and the login of another controller. */
+function withOwnLogin({ name, ssh: { host, port } }: Node, { state, nodes }: Cluster): Node | undefined {
+  const own = nodes.find((node) => node.name === name) ?? nodes[0]
+  return state && own && { ...own, ssh: { ...own.ssh, host, port } }
 }
 
 function described(cluster: Described): Described {

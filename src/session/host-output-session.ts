@@ -6,15 +6,15 @@ import type { Connection } from '../host/host.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import type { AskPerson } from '../ui/ask.ts'
 import { openRenderer } from '../ui/renderer.ts'
-import { closeAll, connectToAll, connectToMembers, type Connecting } from './connect.ts'
+import { connectToAll, connectToMembers, type Connecting } from './connect.ts'
 import { openDialog, type Dialog } from './dialog.ts'
-import { narrowed } from './inventory/find-node.ts'
 import type { CommonOptions } from './options.ts'
 import { secretReader } from './secrets.ts'
-import { fetchSharedState, notesAsWarnings } from './sharing.ts'
+import { notesAsWarnings } from './sharing.ts'
 import { toExitCode } from './print-error.ts'
 import type { StoredState } from '../state/state.ts'
-import { loadCluster } from './load-cluster.ts'
+import { loadInventory } from '../inventory/load.ts'
+import { withFetched, type Opened } from './open.ts'
 
 /** A running command that prints the output of the hosts, and besides that only errors and warnings. */
 export interface HostOutputSession {
@@ -56,48 +56,34 @@ export function withHostOutput(
       )
     }
     process.stdout.on('error', onError)
-    const connections = new Map<string, Connection>()
     try {
-      const code = await work(await openHosts(about, options, connections, dialog))
+      const code = await withHosts(about, options, dialog, work)
       if (signal.aborted) return isRead ? exitCode.interrupted : brokenPipe
       return code
     } catch (error) {
       if (!isRead) return brokenPipe
       throw signal.aborted ? signal.reason : error
     } finally {
-      closeAll(connections)
       process.stdout.off('error', onError)
       stopListening()
     }
   })
 }
 
-async function openHosts(
+async function withHosts(
   { command, adapt = (cluster) => cluster }: HostOutput,
   options: HostOutputOptions,
-  connections: Map<string, Connection>,
   dialog: Dialog,
-): Promise<HostOutputSession> {
+  work: (hosts: HostOutputSession) => Promise<number>,
+): Promise<number> {
   const { signal } = dialog
   const ask = unlessQuiet(dialog.ask)
   const reveal = secretReader(ask)
-  const { cluster: written, state } = await loadCluster(options.inventory, reveal)
-  const cluster = adapt(written)
-  const on = narrowed(cluster, options.on)
-  const emit = await eventPrinter(options)
-  const context = { command, options, emit, ask, reveal }
-  const known = attempts()
-  const connect = (
-    open: (connecting: Connecting) => Promise<ReadonlyMap<NodeName, Connection>>,
-    more: { isAttended?: false } = {},
-  ): Promise<ReadonlyMap<NodeName, Connection>> =>
-    whileConnecting(signal, (attempt) => open({ ...context, ...more, attempts: known, signal: attempt }))
-  const among = { ...cluster, nodes: cluster.nodes.filter(({ name }) => on?.has(name) ?? true) }
-  for (const [name, connection] of await connect((how) => connectToMembers(among, undefined, how)))
-    connections.set(name, connection)
-  await fetchSharedState({ cluster, state, connections, emit: notesAsWarnings(emit), reveal, signal })
-  return {
-    cluster: among,
+  const written = await loadInventory(options.inventory)
+  const emit = notesAsWarnings(await eventPrinter(options))
+  const context = { command, options, emit, ask, reveal, attempts: attempts() }
+  const sessionOf = ({ cluster, state, connections, on }: Opened): HostOutputSession => ({
+    cluster: { ...cluster, nodes: cluster.nodes.filter(({ name }) => on?.has(name) ?? true) },
     state,
     connections,
     signal,
@@ -106,29 +92,39 @@ async function openHosts(
       const nodes = cluster.nodes.filter((node) => node.name === name)
       const machines = (cluster.deliveries ?? []).map(({ machine }) => machine).filter((each) => each.name === name)
       ask.isQuiet = true
-      const found = await connect(
-        (how) =>
-          nodes.length > 0
-            ? connectToMembers({ ...cluster, nodes }, undefined, how)
-            : connectToAll({ ...cluster, nodes: machines }, undefined, how),
-        { isAttended: false },
-      )
+      const found = await whileConnecting(signal, (attempt) => {
+        const how = { ...context, isAttended: false, signal: attempt }
+        return nodes.length > 0
+          ? connectToMembers({ ...cluster, nodes }, undefined, how)
+          : connectToAll({ ...cluster, nodes: machines }, undefined, how)
+      })
       return found.get(name) ?? { kind: 'unreachable', error: new Error(`${name} is not in the inventory`) }
     },
-  }
+  })
+  return whileConnecting(signal, (attempt, endAttempt) => {
+    const begin = (opened: Opened): Promise<number> => {
+      endAttempt()
+      return work(sessionOf(opened))
+    }
+    return withFetched(written, { ...context, signal: attempt }, begin, {
+      adapt: async ({ cluster }) => adapt(cluster),
+      on: options.on,
+      reachesOnlyNamed: true,
+    })
+  })
 }
 
 /** The signal aborts only connection attempts. Open connections are still needed to stop the commands on the hosts. */
-async function whileConnecting<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+async function whileConnecting<T>(
+  signal: AbortSignal,
+  work: (signal: AbortSignal, end: () => void) => Promise<T>,
+): Promise<T> {
   const attempt = new AbortController()
   const abort = (): void => attempt.abort(signal.reason)
   signal.addEventListener('abort', abort)
   if (signal.aborted) abort()
-  try {
-    return await work(attempt.signal)
-  } finally {
-    signal.removeEventListener('abort', abort)
-  }
+  const end = (): void => signal.removeEventListener('abort', abort)
+  return work(attempt.signal, end).finally(end)
 }
 
 /** Prints warnings, and with `--verbose` also commands, but not with `--json`, where they would be mixed with the result. */

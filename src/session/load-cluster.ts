@@ -1,6 +1,7 @@
-import { loadInventory } from '../inventory/load.ts'
 import type { Cluster, RevealSecret } from '../inventory/model.ts'
 import { openState, type StoredState } from '../state/state.ts'
+import type { Emit } from '../engine/events.ts'
+import { sharerOf } from './sharing.ts'
 
 /** What the controller has of a cluster before it connects to a host. */
 export interface LocalCluster {
@@ -8,12 +9,20 @@ export interface LocalCluster {
   state: StoredState
 }
 
-/** Every kind of session begins here: it reads the inventory, and opens the state that is stored for its cluster. */
-export async function loadCluster(
-  path: string | undefined,
+/**
+ * Every kind of session begins here. With shared state, the cluster may have the values that were applied last, instead of those
+ * of an old file. A command that fetches nothing gives `emit`, for the warning about that.
+ */
+export async function clusterFor(
+  written: Cluster,
+  command: string | undefined,
   reveal: RevealSecret,
-  { connects } = { connects: true },
+  emit?: Emit,
 ): Promise<LocalCluster> {
-  const cluster = await loadInventory(path, { connects })
+  const cluster = (await (await sharerOf(written))?.workingCluster(written, command, emit)) ?? written
+  return withItsState(cluster, reveal)
+}
+
+export function withItsState(cluster: Cluster, reveal?: RevealSecret): LocalCluster {
   return { cluster, state: openState(cluster, reveal) }
 }

@@ -9,7 +9,10 @@ import { openDialog } from './dialog.ts'
 import type { CommonOptions } from './options.ts'
 import { toExitCode } from './print-error.ts'
 import type { StoredState } from '../state/state.ts'
-import { loadCluster } from './load-cluster.ts'
+import { clusterFor, type LocalCluster } from './load-cluster.ts'
+import { loadInventory } from '../inventory/load.ts'
+import { adviceOf } from '../ui/phrases.ts'
+import type { Emit } from '../engine/events.ts'
 
 /** A running command that needs the inventory and `pki/`, but no connection to a host. */
 export interface LocalSession {
@@ -40,17 +43,28 @@ export function withLocalSession(
 ): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const colors = await colorsOf('stderr')
-    const { ask, reveal, stopListening } = openDialog(options)
+    const { ask, reveal, signal, stopListening } = openDialog(options)
     // Local work has nothing to clean up after Ctrl-C.
     stopListening()
     const printNote = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
-    const { cluster, state } = await loadCluster(options.inventory, reveal, { connects: false })
-    if (cluster.state !== undefined && changes !== undefined && changesIf?.(cluster, await state.openPki()) !== false)
-      return (await import('./connected-local.ts')).changingSharedState({ colors }, changes, options, work)
-    const local = { cluster, state, ask, reveal, printNote, colors }
-    if (cluster.state !== undefined && fetches !== undefined)
-      await (await import('./connected-local.ts')).fetchFirst(local, fetches, options)
-    return work({ ...local, store: await state.openPkiToSign() })
+    const written = await loadInventory(options.inventory, { connects: false })
+    if (written.state !== undefined && changes !== undefined) {
+      const { cluster, state } = await clusterFor(written, changes, reveal)
+      if (changesIf?.(cluster, await state.openPki()) !== false)
+        return (await import('./connected-local.ts')).changingSharedState({ colors }, changes, options, work)
+    }
+    const emit: Emit = (event) => {
+      if (event.type === 'note' || event.type === 'warning') printNote(event.message)
+      for (const line of adviceOf(event)) process.stderr.write(`${line}\n`)
+    }
+    const fetched = async (command: string): Promise<LocalCluster> => {
+      const { withFetched } = await import('./open.ts')
+      return withFetched(written, { command, options, emit, ask, reveal, signal }, async (opened) => opened)
+    }
+    const { cluster, state } = await (written.state !== undefined && fetches !== undefined
+      ? fetched(fetches)
+      : clusterFor(written, undefined, reveal, emit))
+    return work({ cluster, state, ask, reveal, printNote, colors, store: await state.openPkiToSign() })
   })
 }
 

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import { hostname } from 'node:os'
 import { basename } from 'node:path'
 
 import { commandTraits } from '../engine/command-traits.ts'
@@ -8,25 +7,25 @@ import type { RunContext } from '../engine/run-context.ts'
 import { DeployErrors, type ExitCode } from '../base/errors.ts'
 import { installFolders, layoutOf } from '../etcd/layout.ts'
 import type { Connection, Fence } from '../host/host.ts'
-import type { Cluster, NodeName, RevealSecret, SshTarget } from '../inventory/model.ts'
+import type { Cluster, NodeName, RevealSecret } from '../inventory/model.ts'
 import { commandTimeout } from '../inventory/timeouts.ts'
-import { ownUser } from '../base/own-user.ts'
+import { administratorAtHost } from '../base/own-user.ts'
 import type { AskPerson } from '../ui/ask.ts'
 import { errorJson, exitCodeOf } from '../ui/errors.ts'
 import { chooseRenderer, openRenderer, silentUntilChange } from '../ui/renderer.ts'
 import { openRunLog, type RunLog } from '../ui/run-log.ts'
-import { closeAll, connectToLiving, reconnecting, unreachable } from './connect.ts'
+import { closeAll, reconnecting, unreachable } from './connect.ts'
 import { openDialog } from './dialog.ts'
 import { features, type RunRecorder } from './feature.ts'
 import { isUnfinished, liveRun } from './live-run.ts'
-import { narrowed } from './inventory/find-node.ts'
 import type { ChangeOptions } from './options.ts'
 import { answerFailure, wordFailure } from './print-error.ts'
 import { withSharedState, type Sharing } from './sharing.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import { readSource } from '../inventory/source/read.ts'
 import type { StoredState } from '../state/state.ts'
-import { loadCluster, type LocalCluster } from './load-cluster.ts'
+import { loadInventory } from '../inventory/load.ts'
+import { openCluster, type Opened, type Reaching } from './open.ts'
 
 /** The inventory, connections and output of a running command. */
 export interface Session {
@@ -51,7 +50,7 @@ export interface Session {
 /** Replaces the connection of the session to one host, as after its reboot. */
 export type Reconnect = (name: NodeName) => Promise<void>
 
-export interface EventSessionOptions {
+export interface EventSessionOptions extends Reaching {
   command: string
   /** Selects the output of `--json`: all events (default), or only one object with the result or the error. */
   stdout?: 'events' | 'answer'
@@ -61,15 +60,6 @@ export interface EventSessionOptions {
   printsHostOutput?: true
   /** Treats every question as if there were no terminal. */
   isUnattended?: true
-  /** Returns the cluster to work on, instead of that of the inventory. */
-  adapt?: (local: LocalCluster) => Promise<Cluster>
-  /** Returns the hosts that the user has declared dead. The work begins without them, and must await `connected` before it decides anything. */
-  dead?: (local: LocalCluster) => Promise<readonly NodeName[]>
-  /**
-   * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It may include nodes
-   * that are no longer in the inventory.
-   */
-  reachAlso?: (local: LocalCluster) => Promise<ReadonlyMap<NodeName, readonly SshTarget[]>>
 }
 
 /** Connects to the hosts, reports what the command does as events, and ends with a summary. Returns the exit code and never throws. */
@@ -80,9 +70,7 @@ export async function withSession(
     silentUnlessChanging = false,
     printsHostOutput,
     isUnattended,
-    adapt,
-    dead,
-    reachAlso,
+    ...reaching
   }: EventSessionOptions,
   options: ChangeOptions,
   work: (session: Session, reconnect: Reconnect, connected: Promise<void>) => Promise<ExitCode>,
@@ -117,32 +105,33 @@ export async function withSession(
   let recorder: RunRecorder | undefined
   let code: ExitCode
   let failure: { error: unknown } | undefined
-  try {
-    const local = await loadCluster(options.inventory, reveal)
-    const [cluster, state] = [(await adapt?.(local)) ?? local.cluster, local.state]
-    const on = narrowed(cluster, options.on)
-    log = openRunLog({ command, cluster: cluster.name, env: process.env })
-    events.push(log.emit)
-    const { name, version, nodes, warnings } = cluster
+  const { kind, warnsOfInventory } = commandTraits(command)
+  const beforeConnecting = ({ name, version, nodes, warnings }: Cluster): void => {
+    if (log !== undefined) return
+    log = openRunLog({ command, cluster: name, env: process.env })
+    events.push(log.emit, (event) => recorder?.emit(event))
     emit({ type: 'run-begin', command, cluster: name, version, nodes: nodes.map((node) => node.name) })
-    const { kind, warnsOfInventory } = commandTraits(command)
     if (warnsOfInventory === true) for (const message of warnings) emit({ type: 'warning', message })
-    const connecting = { command, options, emit, ask, reveal, signal, dead: await dead?.({ cluster, state }) }
-    const living = await connectToLiving(cluster, await reachAlso?.({ cluster, state }), connecting)
-    connections = living.connections
-    const holder = `${ownUser().username}@${hostname()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
+  }
+  const onConnections = (open: Map<string, Connection>): void => void (connections = open)
+  const run = async ({ cluster, state, on, connecting, connected }: Opened): Promise<ExitCode> => {
+    const holder = `${administratorAtHost()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const token = randomBytes(16).toString('hex')
     const recording = kind === 'reads' ? undefined : features().find((each) => 'recordRun' in each)
     recorder = await recording?.recordRun?.({ cluster, connections, command, id: token })
-    if (recorder !== undefined) events.push(recorder.emit)
     const fence = { dir: layoutOf(cluster).lockDir, folders: installFolders(cluster), token, holder, log: recorder }
     const session = { cluster, state, connections, emit, ask, reveal, signal, fence, on, answer, ...progress }
     const reconnect = reconnecting(cluster, connections, connecting)
-    code = await withSharedState(session, { command, options }, (shared) => work(shared, reconnect, living.all)).catch(
+    return withSharedState(session, { command, options }, (shared) => work(shared, reconnect, connected)).catch(
       async (error: unknown) => {
         throw (isUnfinished(error) && (await liveRun(session))) || error
       },
     )
+  }
+  try {
+    const connecting = { command, options, emit, ask, reveal, signal }
+    const opening = { ...reaching, on: options.on, beforeConnecting, onConnections }
+    code = await openCluster(await loadInventory(options.inventory), connecting, opening, run)
   } catch (error) {
     failure = { error: signal.aborted ? signal.reason : await withLines(error) }
     code = exitCodeOf(failure.error)

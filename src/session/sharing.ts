@@ -2,15 +2,29 @@ import type { Emit } from '../engine/events.ts'
 import type { ExitCode } from '../base/errors.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { features } from './feature.ts'
+import type { FileEdit } from './inventory/edit.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
 
 /** What a feature does if the inventory has `state`. The session of a cluster without it never loads this. */
 export interface SharesState {
+  /** Returns the cluster of the local file, or the applied one if the file is old and the command does not apply it. */
+  workingCluster(written: Cluster, command: string | undefined, emit?: Emit): Promise<Cluster>
   /** Fetches a newer state before `work`, and stores what that changes. `work` may be called again if it has only read the hosts. */
   around(session: Session, run: SharedRun, work: (session: Session) => Promise<ExitCode>): Promise<ExitCode>
   /** Only fetches a newer state. Its problems are warnings. */
-  fetch(session: FetchingSession): Promise<void>
+  fetch(session: FetchingSession, command: string): Promise<void>
+}
+
+/** Thrown before the work begins, if a fetch or an update of the file has changed the values to work with. */
+export class Reopen extends Error {
+  /** The cluster of the local file, which Node.js would not load again. */
+  readonly written: Cluster
+
+  constructor(written: Cluster) {
+    super('the session must begin again')
+    this.written = written
+  }
 }
 
 export interface SharedRun {
@@ -27,6 +41,8 @@ export interface Sharing {
    * and asks before the run undoes the inventory of another administrator.
    */
   beforeApplying(part: 'all' | 'certificates'): Promise<void>
+  /** If the command works with the applied values, edits those instead of the file, and returns their cluster. */
+  editApplied(change: FileEdit): Promise<Cluster | undefined>
   /** Reports that the command has edited the inventory. */
   inventoryEdited(cluster: Cluster): void
   /** Holds the locks while `work` changes `pki/`, and stores the result. Refuses first if it could not be stored. */
@@ -42,11 +58,11 @@ export async function withSharedState(
 }
 
 /** For commands that connect without `withSession`. */
-export async function fetchSharedState(session: FetchingSession): Promise<void> {
-  await (await sharerOf(session.cluster))?.fetch(session)
+export async function fetchSharedState(session: FetchingSession, command: string): Promise<void> {
+  await (await sharerOf(session.cluster))?.fetch(session, command)
 }
 
-async function sharerOf({ state }: Cluster): Promise<SharesState | undefined> {
+export async function sharerOf({ state }: Cluster): Promise<SharesState | undefined> {
   if (state === undefined) return undefined
   return features()
     .find(({ sharesState }) => sharesState !== undefined)

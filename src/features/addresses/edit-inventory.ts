@@ -1,4 +1,3 @@
-import { readInventory } from '../../inventory/load.ts'
 import { moveEdits } from '../../inventory/source/move-edits.ts'
 import { editInventory, type InventoryEdit } from '../../inventory/source/edit.ts'
 import type { Cluster } from '../../inventory/model.ts'
@@ -6,7 +5,7 @@ import { sameEndpoints, type Move } from '../../inventory/move.ts'
 import { editInventoryFile, type Editing } from '../../session/inventory/edit.ts'
 import { readText } from '../../base/text-file.ts'
 import type { Session } from '../../session/session.ts'
-import { afterEdits } from '../../session/inventory/validate-edits.ts'
+import { afterEdits, declaredValues } from '../../session/inventory/validate-edits.ts'
 import { turnedRound } from './change-line.ts'
 
 /**
@@ -28,8 +27,8 @@ export async function editMoves(
   return { kind: hasNewAddresses(session.cluster, moves) ? 'edited' : 'computed', cluster: session.cluster }
 }
 
-async function editsFor({ file }: Cluster, moves: readonly Move[]): Promise<InventoryEdit[]> {
-  const { inventory } = await readInventory(file)
+async function editsFor(cluster: Cluster, moves: readonly Move[]): Promise<InventoryEdit[]> {
+  const inventory = await declaredValues(cluster)
   return moves.flatMap((move) => moveEdits(inventory, move))
 }
 
@@ -53,7 +52,7 @@ function hasNewAddresses(cluster: Cluster, moves: readonly Move[]): boolean {
 }
 
 /** Refuses new addresses with which the inventory would be invalid, such as the same port for peers and clients. */
-export async function refuseUnsayable({ file }: Cluster, moves: readonly Move[]): Promise<void> {
+export async function refuseUnsayable(cluster: Cluster, moves: readonly Move[]): Promise<void> {
   const editsOf = (inventory: unknown): InventoryEdit[] => moves.flatMap((move) => moveEdits(inventory, move))
-  await afterEdits(file, editsOf, 'choose another address or port')
+  await afterEdits(cluster, editsOf, 'choose another address or port')
 }

@@ -39,7 +39,7 @@ export function up(options: ChangeOptions): Promise<ExitCode> {
     warnOfV2Keys(session, observed)
     await afterRun(session, options, 'failures')
     reportGone(session, gone)
-    await noteOfRenewal(session, options)
+    await noteOfRenewal(session)
     return exitCode.done
   })
 }

@@ -1,11 +1,12 @@
 import { DeployError, DeployErrors, exitCode, refusedError, warningOf, type ExitCode } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { afterRun } from '../../session/after-run.ts'
 import { appliedCluster, describeSame } from '../../session/applied.ts'
 import { liveRun } from '../../session/live-run.ts'
 import type { LocalCluster } from '../../session/load-cluster.ts'
-import { namedInventory, type CommonOptions } from '../../session/options.ts'
+import type { CommonOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { renewDue } from '../certificates/api.ts'
 import { defragmentUnused } from '../space/api.ts'
@@ -15,6 +16,7 @@ import { findingsOf, type Facts, type MaintainFinding } from './findings.ts'
 import { intervalText, longestRunS } from './interval.ts'
 import { newestRecord, nextRecord, writeRecord, type LastRun } from './last-run.ts'
 import { proveAccess, proveSigner } from './prove.ts'
+import { jsonText } from '../../ui/json.ts'
 
 export interface MaintainOptions extends CommonOptions {
   dryRun?: true
@@ -103,9 +105,9 @@ async function maintainCluster(
   }
 
   const after = lines.length === 0 ? before : await currentStatus(session, options, 'maintain')
-  // A person must sign these certificates, which is no failure.
+  // A person must sign these certificates, or name the program for that, which is no failure.
   const requests = errors.filter(({ code }) => code === 'certificates-requested')
-  const [failure, ...further] = errors.filter((error) => !requests.includes(error))
+  const [failure, ...further] = errors.filter((error) => !requests.includes(error) && error.code !== 'signer-outdated')
   const facts = { ...after, cluster, local, store: await formedStore(session) }
   const code = report(session, options, due, facts, [...requests, ...further].flatMap(asFindings))
   await record(failure !== undefined ? 'failed' : code === exitCode.done ? 'done' : 'attention')
@@ -127,7 +129,7 @@ async function doWork(given: Session, options: MaintainOptions, renewed: Cluster
       failures.push(error)
     })
   const renewing = { ...session, cluster: renewed }
-  const again = `etcd-deploy maintain${namedInventory(options)}`
+  const again = suggest`maintain`
   if (due.renew.length > 0) await attempt(renewDue(renewing, options))
   else if (due.deliver.length > 0) await attempt(afterRun(renewing, options, 'failures', again))
   if (due.defragment.length > 0) await attempt(defragmentUnused(session, due.defragment))
@@ -145,7 +147,7 @@ function report(
   const findings = [...more, ...findingsOf(facts)]
   for (const finding of findings) session.emit({ type: 'warning', ...finding })
   const output: MaintainJson = { v: 1, type: 'maintain', due, findings, status }
-  if (options.json === true) session.answer(`${JSON.stringify(output)}\n`)
+  if (options.json === true) session.answer(`${jsonText(output)}\n`)
   if (status.exitCode === exitCode.failed) return exitCode.failed
   return findings.length > 0 ? exitCode.differs : exitCode.done
 }
@@ -159,6 +161,6 @@ async function formedStore({ cluster, state }: Session): Promise<PkiStore> {
   if (store?.formed !== undefined) return store
   throw refusedError({
     message: `${cluster.pki.dir} knows no running cluster ${cluster.name}, so nothing can be maintained`,
-    next: ['if the cluster exists, copy its pki/ to this machine: docs/ci.md', 'if not, create it: etcd-deploy up'],
+    next: ['if the cluster exists, copy its pki/ to this machine: docs/ci.md', `if not, create it: ${suggest`up`}`],
   })
 }

@@ -1,4 +1,5 @@
 import { warningOf } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { handedOut } from '../../pki/handed-out.ts'
 import { isInLastThird, daysLeft } from '../../pki/reissue.ts'
@@ -37,6 +38,7 @@ export function findingsOf(facts: Facts): MaintainFinding[] {
     ...releaseProblems(cluster.version, observed, cluster.auth),
   ]
   return [
+    ...(cluster.pki.signer?.unusable === undefined ? [] : [cluster.pki.signer.unusable]),
     ...ofStatus(facts),
     ...notApplied(facts),
     ...problems.map(({ error }) => warningOf(error)),
@@ -94,7 +96,7 @@ function notApplied({ cluster, local }: Facts): MaintainFinding[] {
     {
       code: 'inventory-not-applied',
       message: `${local.file} differs from the inventory that was applied last, which maintain has used`,
-      next: ['see the changes: etcd-deploy plan', 'then apply them: etcd-deploy up'],
+      next: [`see the changes: ${suggest`plan`}`, `then apply them: ${suggest`up`}`],
     },
   ]
 }
@@ -107,7 +109,7 @@ function notDefragmented({ observed, left }: Facts): MaintainFinding[] {
       host: names.join(', '),
       message:
         'most of the database is free space; maintain defragments only a healthy cluster without an unfinished operation that can spare a member',
-      next: ['to return it to the disk: etcd-deploy space --reclaim'],
+      next: [`to return it to the disk: ${suggest`space --reclaim`}`],
     },
   ]
 }
@@ -122,7 +124,7 @@ function endingCa({ cluster, store, status }: Facts): MaintainFinding[] {
     {
       code: 'ca-expiring',
       message: `the CA expires on ${dayOf(ca.notAfter)}, and all certificates with it`,
-      next: ['replace it: etcd-deploy rotate-certs --ca'],
+      next: [`replace it: ${suggest`rotate-certs --ca`}`],
     },
   ]
 }

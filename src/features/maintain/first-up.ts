@@ -1,8 +1,8 @@
-import { namedInventory, type CommonOptions } from '../../session/options.ts'
+import { suggest } from '../../base/suggest.ts'
 import type { Session } from '../../session/session.ts'
 
 /** If this run has formed the cluster, prints when its certificates expire, and the command that prevents it. */
-export async function noteOfRenewal({ cluster, state, emit, changed }: Session, options: CommonOptions): Promise<void> {
+export async function noteOfRenewal({ cluster, state, emit, changed }: Session): Promise<void> {
   const store = cluster.tls.mode === 'off' || changed.size === 0 ? undefined : await state.openPki()
   if (store?.formed === undefined || Date.parse(store.formed.formedAt) < performance.timeOrigin) return
   const ends = store.issued
@@ -13,6 +13,6 @@ export async function noteOfRenewal({ cluster, state, emit, changed }: Session, 
   emit({ type: 'note', message: `the certificates expire on ${first.slice(0, 10)}` })
   emit({
     type: 'note',
-    message: `to renew them automatically, run: etcd-deploy maintain --install${namedInventory(options)}`,
+    message: `to renew them automatically, run: ${suggest`maintain --install`}`,
   })
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../base/suggest.ts'
 import { followsLifetime } from '../../observe/follows-lifetime.ts'
 import { unixSeconds, type StatusSection, type StatusWarning } from '../../session/status-section.ts'
 import { cleanLine } from '../../ui/text.ts'
@@ -100,8 +101,8 @@ function warningsOf(
       code: 'maintain-stopped',
       message: `maintain should run every ${intervalText(schedule.everySeconds)}, but its last scheduled run was at ${minuteOf(schedule.time)}`,
       next: [
-        `check its timer or job on ${schedule.controller}, or run it from this machine: etcd-deploy maintain --install`,
-        'if it is no longer wanted: etcd-deploy maintain --uninstall',
+        `check its timer or job on ${schedule.controller}, or run it from this machine: ${suggest`maintain --install`}`,
+        `if it is no longer wanted: ${suggest`maintain --uninstall`}`,
       ],
     })
   if (schedule?.tooSlow === true)
@@ -109,15 +110,15 @@ function warningsOf(
       code: 'maintain-too-slow',
       message: `maintain runs every ${intervalText(schedule.everySeconds)}, which is too seldom for certificates that last ${ageText(shortestS ?? 0)}`,
       next: [
-        `on ${schedule.controller}, install its timer again: etcd-deploy maintain --install`,
-        `or let your own schedule run it every ${intervalText(advisedSeconds)}: etcd-deploy maintain --every ${intervalText(advisedSeconds)}`,
+        `on ${schedule.controller}, install its timer again: ${suggest`maintain --install`}`,
+        `or let your own schedule run it every ${intervalText(advisedSeconds)}: ${suggest`maintain --every ${intervalText(advisedSeconds)}`}`,
       ],
     })
   if (lastRun?.result === 'failed')
     warnings.push({
       code: 'maintain-failed',
       message: `the last run of maintain has failed, at ${minuteOf(lastRun.time)} on ${lastRun.controller}`,
-      next: ['run it, and see the cause: etcd-deploy maintain'],
+      next: [`run it, and see the cause: ${suggest`maintain`}`],
     })
   return warnings.map((warning) => ({ ...warning, host: undefined, needsAttention: true }))
 }

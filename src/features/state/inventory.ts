@@ -1,9 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { dirname, relative, sep } from 'node:path'
 
+import { decodeText } from '../../base/text-file.ts'
+import type { Inventory, SignerOptions } from '../../inventory/define.ts'
 import { importsOf } from '../../inventory/load-module.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { digestOf } from './files.ts'
+import { bundleOf } from '../../pki/certificate.ts'
+import { readIssuingCa } from '../../pki/signer/issuing-ca.ts'
 
 /** An inventory as the user has written it. */
 export interface WrittenInventory {
@@ -13,14 +17,19 @@ export interface WrittenInventory {
   sources: Readonly<Record<string, string>>
   /** The export of the inventory. It can differ although the files do not, as they may read the environment. */
   value: Record<string, unknown>
+  /** The certificates in the file `tls.signer.ca`, as PEM. Absent if it could not be read. */
+  signerCa?: string
 }
 
 export interface AppliedInventory extends WrittenInventory {
   by: string
   at: string
+  /** The digests of the inventories that were applied before, by which a new directory finds out that its file is old. */
+  earlier?: readonly string[]
 }
 
-export function writtenInventory({ file, state }: Pick<Cluster, 'file' | 'state'>): WrittenInventory {
+export function writtenInventory({ file, state, pki }: Pick<Cluster, 'file' | 'state' | 'pki'>): WrittenInventory {
+  const signerCa = pki.signer && caIn(pki.signer.ca)
   const paths = [file, ...importsOf(file)]
   let root = dirname(file)
   while (paths.some((path) => relative(root, path).startsWith(`..${sep}`))) root = dirname(root)
@@ -28,17 +37,44 @@ export function writtenInventory({ file, state }: Pick<Cluster, 'file' | 'state'
   return {
     main: nameOf(file),
     sources: Object.fromEntries(paths.map((path) => [nameOf(path), readFileSync(path, 'base64')])),
-    value: JSON.parse(JSON.stringify(state?.declared ?? {})) as WrittenInventory['value'],
+    value: valuesOf({ state }),
+    ...(signerCa !== undefined && { signerCa }),
   }
 }
 
-/** The values that describe the cluster. Each administrator may have another login, other local paths and other sources of secrets. */
+export function valuesOf({ state }: { state?: Cluster['state'] | undefined }): WrittenInventory['value'] {
+  return JSON.parse(JSON.stringify(state?.declared ?? {})) as WrittenInventory['value']
+}
+
+export function sourceIn({ sources, main }: WrittenInventory, name = main): string {
+  return decodeText(Buffer.from(sources[name] ?? '', 'base64'), name)
+}
+
+export function signerIn(value: WrittenInventory['value']): SignerOptions | undefined {
+  return (value as Partial<Inventory>).tls?.signer
+}
+
+/** Only the certificates travel, whatever else the file has, and however it is encoded. */
+export function caIn(path: string): string | undefined {
+  try {
+    const { certificate, chain } = readIssuingCa(path)
+    return bundleOf([certificate, ...chain])
+  } catch {
+    return undefined
+  }
+}
+
+/** The values without logins and sources of secrets. Controllers have stored the digest of this text, so it must not change. */
 export function meaningText({ value }: Pick<WrittenInventory, 'value'>): string {
   const { ssh: _, binaries: __, state: ___, ...rest } = value
   const { pki: ____, ...tls } = (rest['tls'] ?? {}) as Record<string, unknown>
   const nodes = Object.entries((rest['nodes'] ?? {}) as Record<string, object>)
   const withoutLogins = Object.fromEntries(nodes.map(([name, node]) => [name, { ...node, ssh: undefined }]))
-  return `${JSON.stringify({ ...rest, tls, nodes: withoutLogins }, comparable, 2)}\n`
+  return sortedText({ ...rest, tls, nodes: withoutLogins })
+}
+
+export function sortedText(values: object): string {
+  return `${JSON.stringify(values, comparable, 2)}\n`
 }
 
 export function meaningOf(inventory: WrittenInventory): string {

@@ -13,13 +13,14 @@ import { colorsOf } from '../../ui/colors.ts'
 import { errorJson } from '../../ui/errors.ts'
 import { jsonText, type ErrorLine } from '../../ui/json.ts'
 import { openRenderer } from '../../ui/renderer.ts'
-import { closeAll, connectToMembers, type Connecting } from '../../session/connect.ts'
+import type { Connecting } from '../../session/connect.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { wordFailure } from '../../session/print-error.ts'
-import { loadCluster } from '../../session/load-cluster.ts'
-import { fetchSharedState, notesAsWarnings } from '../../session/sharing.ts'
+import { notesAsWarnings } from '../../session/sharing.ts'
 import { machineContext } from '../../session/machines.ts'
 import { loadSections, readMachines } from './sections.ts'
+import { loadInventory } from '../../inventory/load.ts'
+import { withFetched } from '../../session/open.ts'
 
 /** More parallel logins would only slow each other down, because they use the CPU of the controller. */
 const clustersAtOnce = 8
@@ -61,17 +62,17 @@ export async function statusOfSeveral(
 async function statusIn(file: string, connecting: Omit<Connecting, 'emit'>, emitAll: Emit): Promise<ClusterStatus> {
   const { signal } = connecting
   signal.throwIfAborted()
-  const { cluster, state } = await loadCluster(file, connecting.reveal)
-  const emit = ofCluster(cluster, emitAll)
-  const connections = await connectToMembers(cluster, undefined, { ...connecting, emit })
-  try {
-    const context = { cluster, state, connections, emit, signal }
-    await fetchSharedState({ ...context, emit: notesAsWarnings(emit), reveal: connecting.reveal })
-    const reading = await readStatus(context, () => readMachines(machineContext({ ...connecting, ...context })))
-    return statusOf(await deepened(context, connecting.options, reading), await loadSections())
-  } finally {
-    closeAll(connections)
-  }
+  const written = await loadInventory(file)
+  const emit = ofCluster(written, emitAll)
+  return withFetched(
+    written,
+    { ...connecting, emit: notesAsWarnings(emit) },
+    async ({ cluster, state, connections }) => {
+      const context = { cluster, state, connections, emit, signal }
+      const reading = await readStatus(context, () => readMachines(machineContext({ ...connecting, ...context })))
+      return statusOf(await deepened(context, connecting.options, reading), await loadSections())
+    },
+  )
 }
 
 /** Adds the cluster to the host names, which may be the same in several clusters, and drops progress events. */

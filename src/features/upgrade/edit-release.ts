@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parseVersion, sameSeries } from '../../etcd/releases/versions.ts'
 import { pathText } from '../../inventory/describe.ts'
-import { readInventory } from '../../inventory/load.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { examineInventory } from '../../inventory/resolve.ts'
 import { schema } from '../../inventory/schema.ts'
@@ -9,7 +8,7 @@ import { editInventory, type Edited } from '../../inventory/source/edit.ts'
 import { removeFromSource } from '../../inventory/source/remove.ts'
 import { withEdits } from '../../inventory/source/with-edits.ts'
 import { changeInventoryFile, editText } from '../../session/inventory/edit.ts'
-import { editedCluster } from '../../session/inventory/validate-edits.ts'
+import { declaredValues, editedCluster } from '../../session/inventory/validate-edits.ts'
 import type { Session } from '../../session/session.ts'
 import { readText } from '../../base/text-file.ts'
 import { translateSettings, type Translation } from './translate-settings.ts'
@@ -47,7 +46,7 @@ export async function withRelease(
   release: string,
   enablesV2 = false,
 ): Promise<Translation & { cluster: Cluster }> {
-  const { inventory } = await readInventory(cluster.file)
+  const inventory = await declaredValues(cluster)
   const { edits: ofRelease, removed } = await editsFor(cluster, inventory, release)
   const edits = [...ofRelease, ...(enablesV2 ? [{ path: ['settings', 'enable-v2'], to: true }] : [])]
   const next = 'correct this, or choose another release'

@@ -14,9 +14,13 @@ export interface IssuingCa {
 
 /** Reads `tls.signer.ca`. Of a whole chain, in any order, the lowest CA is the issuing one. */
 export function issuingCaOf(signer: Signer): IssuingCa {
-  const ca = known.get(signer) ?? lowestOf(readCertificateFile(signer.ca), signer.ca)
+  const ca = known.get(signer) ?? readIssuingCa(signer.ca)
   known.set(signer, ca)
   return ca
+}
+
+export function readIssuingCa(path: string): IssuingCa {
+  return lowestOf(readCertificateFile(path), path)
 }
 
 /** Whether the inventory's signer is this CA. An unreadable file names no CA. */

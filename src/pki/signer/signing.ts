@@ -56,7 +56,7 @@ export class Signing {
   }
 
   get isByHand(): boolean {
-    return this.signer !== undefined && this.signer.signWith === undefined
+    return this.signer !== undefined && this.signer.signWith === undefined && this.signer.unusable === undefined
   }
 
   /** The stored requests for the CA of the inventory, the oldest first. */
@@ -201,6 +201,7 @@ function refuseUnusable(
   tolerates: Tolerates,
 ): void {
   const { subject, notAfter } = certificate
+  if (signer?.unusable !== undefined) throw refusedError(signer.unusable)
   // This read reports a file that is missing or wrong.
   const named = signer && issuingCaOf(signer)
   if (!isSignerOf(signer, certificate))

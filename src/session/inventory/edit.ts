@@ -61,6 +61,8 @@ export async function changeInventoryFile(
   { cluster: { file }, emit, ask, sharing }: Editing,
   change: FileEdit,
 ): Promise<FileOutcome> {
+  const applied = await sharing?.editApplied(change)
+  if (applied !== undefined) return { kind: 'edited', cluster: applied }
   const path = realpathSync(file)
   const before = readFileSync(path)
   const propose = async (text: string): Promise<void> => {
@@ -106,7 +108,7 @@ async function tryEdit(
 }
 
 /** Also checks the directory, as the file is replaced with a new one. */
-function refuseUnwritable(path: string, toMake: readonly string[]): void {
+export function refuseUnwritable(path: string, toMake: readonly string[]): void {
   try {
     accessSync(path, constants.W_OK)
     accessSync(dirname(path), constants.W_OK | constants.X_OK)

@@ -8,13 +8,18 @@ import type { Cluster } from '../../inventory/model.ts'
 
 /** Returns the cluster that the edited inventory would describe, also if code computes the values. Throws if it would be invalid. */
 export async function afterEdits(
-  file: string,
+  cluster: Cluster,
   editsOf: (inventory: unknown) => readonly InventoryEdit[],
   next: string,
 ): Promise<{ cluster: Cluster; edits: readonly InventoryEdit[] }> {
-  const { inventory } = await readInventory(file)
+  const inventory = await declaredValues(cluster)
   const edits = editsOf(inventory)
-  return { cluster: editedCluster(file, withEdits(inventory, edits), next), edits }
+  return { cluster: editedCluster(cluster.file, withEdits(inventory, edits), next), edits }
+}
+
+/** The values from which the cluster was made. With shared state, they may be newer than those that its file has exported. */
+export async function declaredValues({ state, file }: Cluster): Promise<unknown> {
+  return state?.declared ?? (await readInventory(file)).inventory
 }
 
 export function editedCluster(file: string, edited: unknown, next: string): Cluster {

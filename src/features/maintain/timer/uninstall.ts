@@ -15,7 +15,7 @@ export function uninstall(options: CommonOptions): Promise<ExitCode> {
   let removed: string | undefined
   // Before the logins, as the timer of a cluster whose hosts are gone must be removable too.
   const adapt = async ({ cluster }: Pick<Session, 'cluster'>): Promise<Cluster> => {
-    removed = await removeTimer(cluster)
+    removed ??= await removeTimer(cluster)
     return cluster
   }
   return withSession({ command: 'maintain', adapt }, options, async (session) => {

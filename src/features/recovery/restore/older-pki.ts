@@ -12,7 +12,7 @@ import { isSameCa } from '../../../pki/certificate.ts'
 import { crlTimes } from '../../../pki/crl-times.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { lackedRevocations } from '../../../preflight/crl-match.ts'
-import { certificatesIn, checkPkiMatch } from '../../../preflight/pki-match.ts'
+import { certificatesIn, checkPkiMatch, isPast } from '../../../preflight/pki-match.ts'
 import type { Situation } from './situation.ts'
 
 /** The newest copy of `pki/` may be lost with the controller. An older one is enough for a new cluster if it has a CA that the hosts trust. */
@@ -40,11 +40,18 @@ export function presentClusterId(
   return (laterCluster(cluster, observed, store) ?? store?.formed)?.clusterId
 }
 
-/** Copies from the hosts to `pki/` what it lacks, before their files are removed. Otherwise revoked clients could connect again. */
+/** Copies from the hosts to `pki/` what it lacks, before their files are removed. Otherwise revoked clients and a retired CA would be admitted again. */
 export async function updateOlderPki({ session, observed }: Situation): Promise<void> {
   const { cluster } = session
   const store = await session.state.openPkiToSign()
   if (store === undefined) return
+  const { next } = store
+  const trusted = reachedHosts(observed).map(([, on]) => certificatesIn(on, layoutOf(cluster).peerCa))
+  const withCas = trusted.filter((cas) => cas.length > 0)
+  if (next !== undefined && withCas.length > 0 && withCas.every((cas) => isPast(store, cas))) {
+    await store.issueFrom(next)
+    await store.trustOnly([next])
+  }
   const revocations = await lackedRevocations(cluster, observed, store)
   if (revocations.length > 0) await store.revoke(revocations, crlTimes(cluster, new Date()))
   const later = laterCluster(cluster, observed, store)

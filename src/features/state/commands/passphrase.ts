@@ -1,5 +1,6 @@
 import { DeployError, exitCode, refusedError, usageError, type ExitCode } from '../../../base/errors.ts'
 import type { Secret } from '../../../base/secret.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { secretText } from '../../../inventory/explain/entry.ts'
 import type { SecretSource } from '../../../inventory/model.ts'
 import type { CommonOptions } from '../../../session/options.ts'
@@ -8,11 +9,12 @@ import type { Session } from '../../../session/session.ts'
 import { newKey } from '../format/keyring.ts'
 import { generatedPassphrase, refuseWeak } from '../format/strength.ts'
 import { connected } from '../hosts/shelves.ts'
-import { meaningOf, spellingOf, writtenInventory } from '../inventory.ts'
-import { confirmUndoing, otherInventory } from '../run/other-inventory.ts'
+import { writtenInventory } from '../inventory.ts'
 import { appliedNow, fetchNewer, partsOf, vaultIn } from '../run/parts.ts'
 import { sourceOf } from '../takeover/session.ts'
 import { withStateLocked, withStateSession } from './session.ts'
+import { agreement, outdatedOf } from '../standing/compare.ts'
+import { confirmUndoing } from '../standing/report.ts'
 
 export interface PassphraseOptions extends CommonOptions {
   /** `prompt`, `env:NAME` or `file:PATH`. */
@@ -41,8 +43,8 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
     await fetchNewer(parts, emit)
     // The stored inventory is code, which anyone with the old passphrase may have written. The new one vouches only for the local files.
     const own = writtenInventory(cluster)
-    const other = otherInventory(local.position(), own)
-    if (other !== undefined) await confirmUndoing(session, local, other, own, true)
+    const other = outdatedOf(local.position(), own)
+    if (other !== undefined) await confirmUndoing(session, local, other)
     const key = await newKey(next)
     const { id } = await withStateLocked(session, parts, async (hosts) => {
       await replica.refuseNewer()
@@ -50,11 +52,11 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
         throw refusedError({
           code: 'state-missing',
           message: 'no state is stored yet',
-          next: 'store it: etcd-deploy up',
+          next: `store it: ${suggest`up`}`,
         })
       await replica.key()
-      const state = await replica.store(hosts, appliedNow(own), key)
-      await local.update({ agreed: { meaning: meaningOf(own), spelling: spellingOf(own) } })
+      const state = await replica.store(hosts, appliedNow(own, replica.base.inventory), key)
+      await local.update(agreement(own))
       return state
     })
     const [changed, others] = [true, false].map((has) =>
@@ -71,7 +73,7 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
       emit({
         type: 'warning',
         host: others.join(', '),
-        message: 'the state there keeps the old passphrase until the next etcd-deploy up',
+        message: `the state there keeps the old passphrase until the next ${suggest`up`}`,
       })
     const source = cluster.state?.passphrase
     const place = source === undefined || source.from === 'prompt' ? '' : `; put it into the ${secretText(source)}`
@@ -91,7 +93,7 @@ function refuseMinority({ cluster: { nodes } }: Session, reachable: number): voi
   throw refusedError({
     code: 'state-minority',
     message: `only ${reachable} of ${nodes.length} hosts are reachable, but most of them must get a new passphrase`,
-    next: 'to find the cause: etcd-deploy status',
+    next: `to find the cause: ${suggest`status`}`,
   })
 }
 

@@ -1,6 +1,9 @@
-import { exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
+import { exitCode, refusedError, usageError, type DeployError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import { sharedStatePath } from '../../../etcd/shared-state-path.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
-import { namedInventory, type CommonOptions } from '../../../session/options.ts'
+import type { CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
 import { countText } from '../../../ui/units.ts'
 import { newestRevision } from '../files.ts'
@@ -8,18 +11,21 @@ import type { Opened } from '../format/stored.ts'
 import { isSameCluster } from '../history.ts'
 import { writtenInventory } from '../inventory.ts'
 import { appliedNow, reportFetched, type Parts } from '../run/parts.ts'
-import { forkLines } from '../sync/fork.ts'
-import { mergeBranches } from '../sync/merge.ts'
+import { forkLines, type Branch } from '../sync/fork.ts'
+import { mergeBranches, type Merged } from '../sync/merge.ts'
 import { withRevocations } from '../sync/revocations.ts'
 import { withStateLocked, withStateSession } from './session.ts'
+import { fitWithMembers, type CheckFit } from '../sync/fit.ts'
+import { outdatedOf } from '../standing/compare.ts'
+import { confirmUndoing } from '../standing/report.ts'
 
 export function stateResolve(options: CommonOptions & { keep: string }): Promise<ExitCode> {
   return withStateSession('state resolve', options, async (session, parts) => {
     const isResolved = await withStateLocked(session, parts, (hosts) =>
-      resolveFork(session, parts, hosts, options.keep),
+      resolveFork(session, parts, hosts, options.keep, fitWithMembers(session)),
     )
     if (isResolved) {
-      const message = `to give the members the certificates and revocations of this state: etcd-deploy up${namedInventory(options)}`
+      const message = `to give the members the certificates and revocations of this state: ${suggest`up`}`
       session.emit({ type: 'note', message })
     } else {
       reportFetched(session.emit, await parts.replica.fetch())
@@ -35,6 +41,7 @@ export async function resolveFork(
   parts: Omit<Parts, 'shelves'>,
   hosts: readonly string[],
   keep: string,
+  checkFit: CheckFit,
 ): Promise<boolean> {
   const { cluster, ask, emit } = session
   const { local, replica } = parts
@@ -56,10 +63,30 @@ export async function resolveFork(
         : `choose one of: ${branches.map(({ name }) => name).join(', ')}`,
     )
   const others = branches.filter((each) => each !== kept)
-  const merged = mergeBranches(
-    kept.files,
-    others.map(({ files }) => files),
-  )
+  const keeping = async (branch: Branch): Promise<Merged & { misfits: Problem[] }> => {
+    const all = mergeBranches(
+      branch.files,
+      branches.filter((each) => each !== branch).map(({ files }) => files),
+    )
+    return { ...all, ...(await withRevocations(session, all, local.folder, checkFit)) }
+  }
+  const merged = await keeping(kept)
+  if (merged.misfits.length > 0) {
+    for (const other of others)
+      if ((await keeping(other)).misfits.length === 0)
+        throw doesNotFit(kept, merged.misfits, [
+          `keep the branch that fits: ${suggest`state resolve --keep ${other.name}`}`,
+        ])
+    // If each branch has changed other members, one must still be chosen.
+    if (others.length === 0 || locked.length > 0)
+      throw doesNotFit(kept, merged.misfits, [
+        `check the passphrase for typing errors, then get the newest state: ${suggest`state fetch`}`,
+        'if the passphrase is lost, run this command on the controller that has made the last change',
+      ])
+  }
+  const own = writtenInventory(cluster)
+  const outdated = key === undefined ? outdatedOf(local.position(), own) : undefined
+  if (outdated !== undefined) await confirmUndoing(session, local, outdated)
   if (others.length > 0)
     emit({ type: 'note', message: 'the branches of the shared state:', lines: forkLines(branches, replica.held) })
   const gains = `${countText(merged.revocations.length, 'revocation')} and ${countText(merged.added, 'certificate')}`
@@ -74,7 +101,7 @@ export async function resolveFork(
     ...(locked.length === 0
       ? []
       : [
-          `The state on ${locked.join(', ')} has another passphrase, and is replaced unread: its revocations are lost.`,
+          `The state on ${locked.join(', ')} has another passphrase, and is replaced unread. It stays there as ${sharedStatePath(cluster)}.unread-ID.`,
           'If an administrator has changed the passphrase, this undoes that change, and everyone with the old one can open the state again.',
         ]),
     ...(key === undefined ? ['Your passphrase becomes the new one, and your inventory is stored with it.'] : []),
@@ -82,9 +109,10 @@ export async function resolveFork(
   if (!(await ask.confirm(`Keep ${kept.name}? ${effects.join(' ')}`, '--yes'))) throw notConfirmed()
   const draft = {
     key: key ?? (await parts.vault.newKey()),
-    files: await withRevocations(session, merged, local.folder),
+    files: merged.files,
+    isUnread: key === undefined,
     // As in `state passphrase`, a new passphrase must not vouch for code that was stored with the old one.
-    inventory: (key && kept.state?.inventory) ?? appliedNow(writtenInventory(cluster)),
+    inventory: (key && kept.state?.inventory) ?? appliedNow(own, kept.state?.inventory),
     replaces: [kept, ...others].flatMap(({ state }) => state ?? []),
   }
   const state = await replica.publish(hosts, draft)
@@ -93,6 +121,16 @@ export async function resolveFork(
   const old = aside === undefined ? '' : ` The previous files of pki/ are in ${aside}`
   emit({ type: 'note', message: `stored ${kept.name} as state ${state.serial}. ${effects.join(' ')}${old}` })
   return true
+}
+
+function doesNotFit({ name }: Branch, misfits: readonly Problem[], next: string[]): DeployError {
+  return refusedError({
+    code: 'pki-outdated',
+    message: `the pki/ of the branch ${name} is older than the certificates of the members; nothing was changed`,
+    tried: 'compare its CAs, certificates and revocations with those on the hosts',
+    answered: misfits.map(({ error }) => `${error.host}: ${error.answered}`).join('\n'),
+    next,
+  })
 }
 
 /** Returns undefined if the controller has no state that the passphrase opens. */

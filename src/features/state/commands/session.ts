@@ -1,4 +1,5 @@
 import { usageError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
@@ -13,7 +14,7 @@ export function withStateSession(
   return withSession({ command }, options, (session) => {
     if (session.cluster.state !== undefined) return work(session, partsOf(session, command))
     throw usageError(`${session.cluster.file} has no state`, [
-      "add state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } }, then run: etcd-deploy up",
+      `add state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } }, then run: ${suggest`up`}`,
     ])
   })
 }

@@ -28,7 +28,17 @@ export const manifestSchema = z
     ...about,
     parent: id.nullable(),
     history: z.array(z.object({ id, ...about })).max(longestHistory),
-    inventory: z.object({ main: z.string(), value: z.record(z.string(), z.unknown()), by: line, at: time }),
+    inventory: z.object({
+      main: z.string(),
+      value: z.record(z.string(), z.unknown()),
+      by: line,
+      at: time,
+      signerCa: z
+        .string()
+        .max(2 ** 21)
+        .exactOptional(),
+      earlier: z.array(z.string().max(64)).max(longestHistory).exactOptional(),
+    }),
   })
   .refine(({ format, identity }) => (format === 1) === (identity === undefined))
   .refine(({ cluster, inventory }) => inventory.value['cluster'] === cluster)

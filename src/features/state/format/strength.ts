@@ -4,6 +4,7 @@ import zxcvbn from 'zxcvbn'
 
 import { DeployError, exitCode } from '../../../base/errors.ts'
 import { Secret } from '../../../base/secret.ts'
+import { suggest } from '../../../base/suggest.ts'
 
 /** Root on a host can guess without a limit. With scrypt, 10^12 guesses take thousands of years of one processor. */
 const fewestGuessesLog10 = 12
@@ -19,7 +20,7 @@ export function refuseWeak(passphrase: Secret, related: readonly string[]): void
   throw new DeployError({
     code: 'passphrase-weak',
     message: 'the passphrase for the shared state is easy to guess, and it protects the key of the CA',
-    next: 'use a generated one: etcd-deploy state passphrase --generate',
+    next: `use a generated one: ${suggest`state passphrase --generate`}`,
     exitCode: exitCode.usage,
   })
 }

@@ -65,10 +65,10 @@ export class HostShelves implements Shelves {
     return Buffer.concat(chunks)
   }
 
-  async upload(host: string, sealed: Buffer, expected = ''): Promise<void> {
+  async upload(host: string, sealed: Buffer, expected = '', keepsOld = false): Promise<void> {
     const { fence } = this.#reach
     const file = { path: this.#path, content: bytesContent(sealed), mode: 0o600, owner: 'root', group: 'root' }
-    const script = { text: store, args: [this.#path, expected], files: [file] }
+    const script = { text: store, args: [this.#path, expected, keepsOld ? 'keep' : ''], files: [file] }
     await this.run(host, 'store the shared state', script, fence && { fence })
   }
 

@@ -1,15 +1,20 @@
-import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
+import { DeployError, DeployErrors, exitCode, refusedError, type ExitCode } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { commandTraits } from '../../../engine/command-traits.ts'
+import type { Emit } from '../../../engine/events.ts'
+import type { Cluster } from '../../../inventory/model.ts'
 import { endedMembers } from '../../../pki/state.ts'
 import type { Session } from '../../../session/session.ts'
-import type { FetchingSession, SharedRun } from '../../../session/sharing.ts'
+import { Reopen, type FetchingSession, type SharedRun } from '../../../session/sharing.ts'
 import { indexOf } from '../files.ts'
 import { connected } from '../hosts/shelves.ts'
-import { Keeper, warnOfObstacle } from './keeper.ts'
+import { Keeper } from './keeper.ts'
 import { ifUpToDate } from './optimistic.ts'
-import { appliedText, otherInventory, reportOther } from './other-inventory.ts'
 import { fetchNewer, partsOf, type Parts } from './parts.ts'
 import { hostsHolding } from '../sync/survey.ts'
+import { reportDifference, updateAdvice, warnIfOutdated } from '../standing/report.ts'
+import { standingAfterFetch, standingOf, type Standing } from '../standing/working-cluster.ts'
+import { warnOfObstacle } from './report.ts'
 
 type Work = (session: Session) => Promise<ExitCode>
 
@@ -17,10 +22,15 @@ export async function around(session: Session, { command, options }: SharedRun, 
   const { sharedState } = commandTraits(command)
   if (sharedState === 'own') return work(session)
   const parts = partsOf(session, command)
-  const keeper = new Keeper(session, command, parts)
+  const keeper = new Keeper(session, command, parts, await standingAfterFetch(session.cluster, command))
   const purges = 'purge' in options
   try {
-    const code = await fetchAndWork(keeper, parts, { command, proves: sharedState === 'proven first' && !purges }, work)
+    const code = await fetchAndWork(
+      keeper,
+      parts,
+      { command, options, proves: sharedState === 'proven first' && !purges },
+      work,
+    )
     const isDone = code === exitCode.done
     if (purges && isDone) await removeEverywhere(session, parts)
     else await finish(keeper, isDone)
@@ -28,51 +38,60 @@ export async function around(session: Session, { command, options }: SharedRun, 
     await reportLeftovers(keeper, parts, command)
     return code
   } catch (error) {
-    if (session.signal.aborted) throw error
+    if (session.signal.aborted || error instanceof Reopen) throw error
     if (error !== keeper.obstacle) await keeper.finish(false).catch(() => {})
     if (error !== keeper.obstacle && keeper.obstacle !== undefined) warnOfObstacle(session, keeper.obstacle)
-    // After the `change-ip` of another administrator, the old inventory is the cause, and the error advises to move back.
-    await warnOfOtherInventory(keeper, parts, command).catch(() => {})
+    // After a change, the local file is the applied one.
+    if (session.changed.size === 0) replaceOldAdvice(keeper.standing, error)
     throw error
   } finally {
     keeper.close()
   }
 }
 
-export async function fetch(session: FetchingSession): Promise<void> {
-  const obstacle = await obstacleOf(session, partsOf(session, 'fetch'))
+export async function workingCluster(written: Cluster, command: string | undefined, emit?: Emit): Promise<Cluster> {
+  const standing = await standingOf(written, command)
+  if (emit !== undefined) warnIfOutdated(emit, standing)
+  return standing.cluster
+}
+
+export async function fetch(session: FetchingSession, command: string): Promise<void> {
+  const obstacle = await obstacleOf(session, partsOf(session, command))
   if (obstacle !== undefined) warnOfObstacle(session, obstacle)
+  warnIfOutdated(session.emit, await standingAfterFetch(session.cluster, command))
 }
 
 async function fetchAndWork(
   keeper: Keeper,
   parts: Parts,
-  { command, proves }: { command: string; proves: boolean },
+  { command, options, proves }: SharedRun & { proves: boolean },
   work: Work,
 ): Promise<ExitCode> {
   const { session } = keeper
-  const { sharedState } = commandTraits(command)
+  const { kind, sharedState } = commandTraits(command)
   if (sharedState === 'with the first probe' && mayBeginAtOnce(keeper, parts)) {
     await keeper.begin()
     const code = await ifUpToDate(session, parts, work)
     if (code !== 'outdated') return code
   }
   keeper.obstacle = await obstacleOf(session, parts)
-  await keeper.begin()
+  await keeper.begin(await standingAfterFetch(session.cluster, command))
+  await reportOutdated(keeper, parts, { command, options })
   if (keeper.obstacle !== undefined && keeper.isRescue) warnOfObstacle(session, keeper.obstacle)
   // A warning would not be printed by a run with nothing to do, and the next renewal would fail.
   if (keeper.obstacle !== undefined && sharedState === 'required') throw keeper.obstacle
   // Its requests leave the controller, although it changes no host.
   if (sharedState === 'locked') return keeper.changing(() => work(session))
   if (proves) await keeper.prove()
+  if (proves && kind === 'changes') await keeper.consentToInventory()
   return work(session)
 }
 
 /** The work must neither ask nor write before it has read the hosts. `up` does so for another inventory, and for ended members. */
-function mayBeginAtOnce({ inventory }: Keeper, { local, replica }: Parts): boolean {
+function mayBeginAtOnce({ standing }: Keeper, { local, replica }: Parts): boolean {
   const position = local.position()
   if (position.base === undefined || position.busy !== undefined || replica.lacksFiles()) return false
-  if (otherInventory(position, inventory) !== undefined || replica.hasUnstored()) return false
+  if (standing.outdated !== undefined || replica.hasUnstored()) return false
   return endedMembers({ closed: indexOf(local.files())?.closed ?? [] }).length === 0
 }
 
@@ -95,31 +114,56 @@ async function finish(keeper: Keeper, isDone: boolean): Promise<void> {
     const isOvertaken = error instanceof DeployError && ['cluster-locked', 'state-changed'].includes(error.code)
     if (!(error instanceof DeployError) || !(isOvertaken || keeper.isRescue || !keeper.isApplying)) throw error
     const message = `the last changes of this run are not in the shared state: ${error.message}`
-    keeper.session.emit({ type: 'warning', message, next: ['to store them: etcd-deploy up'] })
+    keeper.session.emit({ type: 'warning', message, next: [`to store them: ${suggest`up`}`] })
   }
 }
 
-async function warnOfOtherInventory(keeper: Keeper, { local }: Parts, command: string): Promise<void> {
-  const { session, isApplying, inventory } = keeper
-  if (isApplying || commandTraits(command).sharedState !== 'with the first probe' || local.isInUse()) return
-  const other = otherInventory(local.position(), inventory)
-  if (other === undefined) return
-  const next =
-    commandTraits(command).inventory === 'previews'
-      ? await reportOther(session, local, other, inventory)
-      : 'to see the difference: etcd-deploy plan'
-  session.emit({ type: 'warning', code: 'inventory-outdated', message: appliedText(other), next: [next] })
+/** Only a command that changes the cluster stops for the question. `--yes` is the answer to its own questions. */
+async function reportOutdated({ session, standing }: Keeper, { local }: Parts, run: SharedRun): Promise<void> {
+  const { outdated, written } = standing
+  if (outdated === undefined) return
+  const { kind, inventory } = commandTraits(run.command)
+  if (kind === 'changes' && process.stdin.isTTY && run.options.yes !== true) {
+    const update = await (await import('../standing/update.ts')).offerUpdate(session, local, written, outdated)
+    if (update.kind === 'edited') throw new Reopen(update.cluster)
+    if (update.kind === 'copied')
+      throw refusedError({ message: 'the updated inventory must be loaded again', next: 'run the same command again' })
+  }
+  if (inventory === 'previews') reportDifference(session, local, outdated)
+  if (inventory !== 'applies') warnIfOutdated(session.emit, standing)
 }
+
+/** A check that compares an old file with the members advises to remove a new one, or to move back. */
+function replaceOldAdvice({ outdated, conduct, written }: Standing, error: unknown): void {
+  if (outdated === undefined || conduct !== 'own' || outdated.difference === 'unknown') return
+  for (const problem of error instanceof DeployErrors ? error.problems : [error])
+    if (problem instanceof DeployError && ofOldFile.has(problem.code))
+      problem.next.splice(
+        0,
+        Infinity,
+        `${written.file} lacks changes of the applied inventory`,
+        ...updateAdvice(outdated, written.file),
+      )
+}
+
+const ofOldFile = new Set([
+  'address-differs',
+  'cannot-resume',
+  'data-path-changed',
+  'member-not-in-inventory',
+  'not-a-member',
+  'signer-differs',
+  'version-differs',
+])
 
 async function reportLeftovers(keeper: Keeper, parts: Parts, command: string): Promise<void> {
   const { session, obstacle, isApplying } = keeper
   const { local, replica } = parts
   if (obstacle !== undefined) return warnOfObstacle(session, obstacle)
-  await warnOfOtherInventory(keeper, parts, command)
   if (isApplying || commandTraits(command).sharedState !== 'with the first probe' || local.isInUse()) return
   const position = local.position()
   const lacking = hostsHolding(replica.held, (id) => id !== position.base?.id)
-  const next = ['to store it: etcd-deploy up']
+  const next = [`to store it: ${suggest`up`}`]
   if (replica.hasUnstored())
     session.emit({ type: 'warning', message: 'pki/ has changes that are not in the shared state', next })
   else if (lacking.length > 0)

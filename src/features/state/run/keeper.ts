@@ -1,19 +1,24 @@
 import { isDeepStrictEqual } from 'node:util'
 
-import { DeployError, refusedError, warningOf } from '../../../base/errors.ts'
+import { DeployError, refusedError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { commandTraits } from '../../../engine/command-traits.ts'
 import type { LockKeeper, Script } from '../../../host/host.ts'
 import type { Cluster } from '../../../inventory/model.ts'
+import type { FileEdit } from '../../../session/inventory/edit.ts'
 import type { Session } from '../../../session/session.ts'
 import type { Sharing } from '../../../session/sharing.ts'
 import { withLocks } from '../../../session/with-locks.ts'
 import { digestsOf, newestRevision, type Digests } from '../files.ts'
 import type { Entry } from '../history.ts'
 import { connected, idIn } from '../hosts/shelves.ts'
-import { meaningOf, spellingOf, writtenInventory, type WrittenInventory } from '../inventory.ts'
+import { spellingOf, writtenInventory, type WrittenInventory } from '../inventory.ts'
 import { stateChanged } from '../sync/replica.ts'
-import { confirmUndoing, otherInventory } from './other-inventory.ts'
+import { agreement, isApplied, noteIfApplied } from '../standing/compare.ts'
+import { confirmUndoing, updateFirst } from '../standing/report.ts'
+import type { Standing } from '../standing/working-cluster.ts'
 import { appliedNow, type Parts } from './parts.ts'
+import { reportStored, warnOfObstacle } from './report.ts'
 
 /**
  * Stores the state during a run: before each change of a host, and before the locks are released. So whatever a host or a client has got
@@ -31,6 +36,8 @@ export class Keeper implements Sharing, LockKeeper {
   cluster: Cluster
   readonly #command: string
   readonly #parts: Parts
+  #standing: Standing
+  /** What this run records if it applies an inventory. */
   #inventory: WrittenInventory
   /** The inventory becomes the applied one: with the next change of a host, or in any case. */
   #records: 'with a change' | 'always' | undefined
@@ -42,17 +49,18 @@ export class Keeper implements Sharing, LockKeeper {
   #filesBefore: Digests = {}
   #queue: Promise<void> = Promise.resolve()
 
-  constructor(session: Session, command: string, parts: Parts) {
+  constructor(session: Session, command: string, parts: Parts, standing: Standing) {
     this.session = { ...session, sharing: this, fence: { ...session.fence, keeper: this } }
     this.probe = parts.shelves.probe
     this.cluster = session.cluster
     this.#command = command
     this.#parts = parts
-    this.#inventory = writtenInventory(session.cluster)
+    this.#standing = standing
+    this.#inventory = writtenInventory(standing.written)
   }
 
-  get inventory(): WrittenInventory {
-    return this.#inventory
+  get standing(): Standing {
+    return this.#standing
   }
 
   get isRescue(): boolean {
@@ -60,40 +68,64 @@ export class Keeper implements Sharing, LockKeeper {
   }
 
   /** Notes the state with which the work begins. */
-  async begin(): Promise<void> {
+  async begin(standing = this.#standing): Promise<void> {
     const { local } = this.#parts
-    const { base, agreed } = local.position()
+    this.#standing = standing
     this.isApplying = false
     this.#records = undefined
     this.#mayUndo = false
-    this.#baseId = base?.id
+    this.#baseId = local.position().base?.id
     this.#filesBefore = digestsOf(local.files())
-    const meaning = meaningOf(this.#inventory)
-    if (base === undefined || meaning !== meaningOf(base.inventory) || meaning === agreed?.meaning) return
-    // Without this note, the user is only asked once more.
-    if (!local.isInUse())
-      await local.update({ agreed: { meaning, spelling: spellingOf(this.#inventory) } }).catch(() => {})
+    await noteIfApplied(local, this.#inventory)
   }
 
   async beforeApplying(part: 'all' | 'certificates'): Promise<void> {
-    const { local, replica } = this.#parts
+    const { replica } = this.#parts
     if (this.obstacle !== undefined && !this.isRescue) throw this.obstacle
     this.isApplying = true
     // `maintain` works with the applied inventory, not with the local one.
     if (this.cluster.isMaintained === true) return
-    const other = otherInventory(local.position(), this.#inventory)
-    const isMeant = commandTraits(this.#command).inventory === 'applies' || this.isRescue
-    if (other !== undefined && !this.#mayUndo)
-      await confirmUndoing(this.session, local, other, this.#inventory, isMeant)
-    this.#mayUndo = true
-    if (part === 'all') this.#records ??= 'with a change'
+    await this.consentToInventory()
+    const { outdated, conduct } = this.#standing
+    if (part === 'all' && conduct === 'own') this.#records ??= 'with a change'
+    else if (part === 'all' && outdated?.difference === 'old and edited') {
+      this.#inventory = (await import('../standing/edit-applied.ts')).appliedWith(outdated, this.cluster)
+      this.#records ??= 'with a change'
+    }
     // Only `up` often has nothing to do. An operation must not find out after its snapshot and its questions.
     if (part === 'all' && commandTraits(this.#command).inventory !== 'applies')
       await this.#unlessRescue(() => replica.key())
   }
 
+  /** Refuses, or asks once, before a run changes the cluster with an outdated file. */
+  async consentToInventory(): Promise<void> {
+    const { outdated, conduct } = this.#standing
+    if (outdated !== undefined && conduct === 'update first') throw updateFirst(outdated, this.cluster.file)
+    if (outdated !== undefined && conduct === 'own' && !this.#mayUndo)
+      await confirmUndoing(this.session, this.#parts.local, outdated)
+    this.#mayUndo = true
+  }
+
+  async editApplied(change: FileEdit): Promise<Cluster | undefined> {
+    const { outdated, conduct } = this.#standing
+    if (outdated === undefined || conduct === 'own') return undefined
+    // Other commands only propose an edit, which a later `up` must find in the file.
+    if (conduct !== 'applied' || commandTraits(this.#command).kind === 'reads')
+      throw updateFirst(outdated, this.cluster.file)
+    const { appliedWith, editedValues } = await import('../standing/edit-applied.ts')
+    this.cluster = await editedValues(
+      { ...this.session, cluster: this.cluster },
+      outdated,
+      change,
+      this.#parts.local.folder,
+    )
+    this.#inventory = appliedWith(outdated, this.cluster)
+    this.#records = 'always'
+    return this.cluster
+  }
+
   inventoryEdited(cluster: Cluster): void {
-    const isOutdated = !this.#mayUndo && otherInventory(this.#parts.local.position(), this.#inventory) !== undefined
+    const isOutdated = !this.#mayUndo && this.#standing.outdated !== undefined
     this.cluster = cluster
     this.#inventory = writtenInventory(cluster)
     if (!isOutdated) this.#records = 'always'
@@ -119,7 +151,7 @@ export class Keeper implements Sharing, LockKeeper {
         answered: [...connections]
           .flatMap(([name, each]) => ('error' in each ? [`${name}: ${each.error.message}`] : []))
           .join('\n'),
-        next: 'to find the cause: etcd-deploy status',
+        next: `to find the cause: ${suggest`status`}`,
       })
     await this.#parts.replica.key()
   }
@@ -163,25 +195,11 @@ export class Keeper implements Sharing, LockKeeper {
         ? withLocks(this.session, () => this.#checkpoint(true))
         : this.#checkpoint(true))
     if (this.#endTurn !== undefined) await local.update({ busy: undefined })
-    if (this.#stored !== undefined) this.#report(this.#stored)
+    if (this.#stored !== undefined) reportStored(this.session.emit, this.#nodes(), replica.held, this.#stored)
   }
 
   close(): void {
     this.#endTurn?.()
-  }
-
-  #report({ id, serial }: Entry): void {
-    const { emit } = this.session
-    const nodes = this.#nodes()
-    const holders = nodes.filter((name) => this.#parts.replica.held.get(name) === id)
-    emit({ type: 'note', message: `stored the shared state ${serial} on ${holders.join(', ')}`, stateChanged: true })
-    if (holders.length > nodes.length / 2) return
-    emit({
-      type: 'warning',
-      code: 'state-minority',
-      message: `only ${holders.length} of ${nodes.length} hosts have the newest shared state, so another controller may not find it`,
-      next: ['when the others are back: etcd-deploy up'],
-    })
   }
 
   /** Hosts change in parallel, and each asks first. */
@@ -211,13 +229,13 @@ export class Keeper implements Sharing, LockKeeper {
 
   async #store(hosts: readonly string[]): Promise<void> {
     const { local, replica } = this.#parts
-    const own = appliedNow(this.#inventory)
+    const own = appliedNow(this.#inventory, replica.base?.inventory)
     const inventory = (this.#recordsInventory() ? undefined : replica.base?.inventory) ?? own
     const state = await replica.store(hosts, inventory)
     this.#stored = state
     this.#baseId = state.id
     this.#filesBefore = digestsOf(state.files)
-    if (inventory === own) await local.update({ agreed: { meaning: meaningOf(own), spelling: spellingOf(own) } })
+    if (inventory === own && this.#standing.conduct === 'own') await local.update(agreement(own))
     if (this.isApplying) await local.update({ busy: 'run' })
   }
 
@@ -233,13 +251,15 @@ export class Keeper implements Sharing, LockKeeper {
 
   #recordsInventory(): boolean {
     const applied = this.#parts.replica.base?.inventory
-    return this.#records === 'always' && (applied === undefined || spellingOf(applied) !== spellingOf(this.#inventory))
+    if (this.#records !== 'always' || applied === undefined) return this.#records === 'always'
+    const { signerCa = applied.signerCa } = this.#inventory
+    return spellingOf(applied) !== spellingOf(this.#inventory) || signerCa !== applied.signerCa
   }
 
   /** Two controllers with different logins in their inventories must not store a state in turns, with nothing else to do. */
   #isInventoryNew(): boolean {
     const { base, agreed } = this.#parts.local.position()
-    if (base === undefined || meaningOf(base.inventory) !== meaningOf(this.#inventory)) return true
+    if (base === undefined || !isApplied(base.inventory, this.#inventory)) return true
     return agreed !== undefined && agreed.spelling !== spellingOf(this.#inventory)
   }
 
@@ -262,10 +282,4 @@ export class Keeper implements Sharing, LockKeeper {
     this.obstacle = error
     warnOfObstacle(this.session, error)
   }
-}
-
-export function warnOfObstacle({ emit }: Pick<Session, 'emit'>, error: DeployError): void {
-  const { message, next, ...rest } = warningOf(error)
-  const lines = error.answered?.split('\n') ?? []
-  emit({ type: 'warning', ...rest, message: `only the local pki/ is used: ${message}`, next: [...lines, ...next] })
 }

@@ -38,8 +38,7 @@ export async function ifUpToDate(
   const checking = (host: Host): Host => ({
     ...host,
     run(blocks, options) {
-      const isProbe = options.what === 'read the host' && options.afterFailure === 'continue'
-      if (!isProbe || checks.has(host.name)) return checkAll().then(() => host.run(blocks, options))
+      if (options.isProbe !== true || checks.has(host.name)) return checkAll().then(() => host.run(blocks, options))
       const result = withId(host, blocks, options)
       checks.set(host.name, result)
       return result

@@ -1,6 +1,4 @@
-import { hostname } from 'node:os'
-
-import { administrator } from '../../../base/own-user.ts'
+import { administratorAtHost } from '../../../base/own-user.ts'
 import type { Emit } from '../../../engine/events.ts'
 import { sharedStatePath } from '../../../etcd/shared-state-path.ts'
 import type { Fence } from '../../../host/host.ts'
@@ -9,11 +7,12 @@ import type { Passphrase } from '../../../pki/ca-key.ts'
 import { passphraseFrom } from '../../../pki/passphrase.ts'
 import type { FetchingSession } from '../../../session/sharing.ts'
 import { vaultOf, type Vault } from '../format/vault.ts'
-import { entryText } from '../history.ts'
+import { entryText, longestHistory } from '../history.ts'
 import { HostShelves } from '../hosts/shelves.ts'
 import type { AppliedInventory, WrittenInventory } from '../inventory.ts'
 import { LocalCopy } from '../local/copy.ts'
 import { Replica, type Fetched } from '../sync/replica.ts'
+import { digestOfValues, sharedValues } from '../standing/values.ts'
 
 /** The state of one cluster on its controller and its hosts. */
 export interface Parts {
@@ -37,7 +36,7 @@ export function partsOf(
     local,
     shelves,
     vault,
-    author: { by: author(), command },
+    author: { by: administratorAtHost(), command },
     warn: (host, message) => emit({ type: 'warning', host, message }),
     signal,
   })
@@ -60,12 +59,10 @@ export function lendPassphrase(passphrase: Passphrase): void {
   lent = passphrase
 }
 
-export function appliedNow(inventory: WrittenInventory): AppliedInventory {
-  return { ...inventory, by: author(), at: new Date().toISOString() }
-}
-
-function author(): string {
-  return `${administrator()}@${hostname()}`
+export function appliedNow(inventory: WrittenInventory, before: AppliedInventory | undefined): AppliedInventory {
+  const digests = before === undefined ? [] : [...(before.earlier ?? []), digestOfValues(sharedValues(before))]
+  const earlier = [...new Set(digests)].slice(-longestHistory)
+  return { ...inventory, by: administratorAtHost(), at: new Date().toISOString(), earlier }
 }
 
 /** Reads which state each host has, and takes a newer one. */

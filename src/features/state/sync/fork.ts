@@ -1,4 +1,5 @@
 import { refusedError, type DeployError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import type { Files } from '../files.ts'
 import type { Manifest } from '../format/stored.ts'
 import { entryText, includes, shortId, type Lineage } from '../history.ts'
@@ -22,7 +23,7 @@ export function forkError(branches: readonly Branch[], held: Holdings): DeployEr
     answered: forkLines(branches, held).join('\n'),
     next: [
       'keep the one that the members run with; the revocations and certificates of the others are added to it',
-      ...branches.map(({ name }) => `etcd-deploy state resolve --keep ${name}`),
+      ...branches.map(({ name }) => suggest`state resolve --keep ${name}`),
     ],
   })
 }

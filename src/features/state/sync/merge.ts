@@ -2,6 +2,7 @@ import { isSameCa, readCertificate, type Certificate } from '../../../pki/certif
 import { leafPath } from '../../../pki/files.ts'
 import { leafKey, stateText, type Authority, type IssuedLeaf, type Revocation, type State } from '../../../pki/state.ts'
 import { indexOf, indexPath, withoutOldIndexes, type Files } from '../files.ts'
+import { mergePasswordHistories, passwordHistoryPath } from '../../../session/login/password-history.ts'
 
 export interface Merged {
   files: Files
@@ -49,6 +50,8 @@ export function mergeBranches(kept: Files, others: readonly Files[]): Merged {
   const etcdRevision = Math.max(...[first, ...branches.map((each) => each.index)].map((each) => each.etcdRevision ?? 0))
   index = { ...index, revision: revision + 1, ...(etcdRevision > 0 && { etcdRevision }) }
   files.set(indexPath(index.revision), Buffer.from(stateText(index)))
+  const histories = [kept, ...others].flatMap((each) => each.get(passwordHistoryPath) ?? [])
+  if (histories.length > 1) files.set(passwordHistoryPath, mergePasswordHistories(histories))
   const revoked = branches.flatMap((each) => each.index.revoked)
   const lacked = revoked.filter(({ serial }) => first.revoked.every((own) => own.serial !== serial))
   return {

@@ -39,6 +39,8 @@ export interface Draft {
   key: StateKey
   /** The first one is the parent. */
   replaces: readonly Lineage[]
+  /** The passphrase opens none of those states. */
+  isUnread?: boolean
 }
 
 /** Keeps the files of one controller and the states on the hosts in step. Who stores must hold the locks of those hosts. */
@@ -143,7 +145,7 @@ export class Replica {
   }
 
   /** Writes a new state to the hosts. One is enough: every controller that reaches it takes the state, and copies it to the others. */
-  async publish(hosts: readonly string[], { files, inventory, key, replaces }: Draft): Promise<Opened> {
+  async publish(hosts: readonly string[], { files, inventory, key, replaces, isUnread }: Draft): Promise<Opened> {
     const { cluster, local, vault, author } = this.#options
     const { attempts = [] } = local.position()
     const identity = replaces[0]?.identity ?? randomBytes(16).toString('hex')
@@ -154,7 +156,7 @@ export class Replica {
       key,
     )
     await local.update({ attempts: [...attempts, entryOf(state)] })
-    const failures = await this.#upload(hosts, state)
+    const failures = await this.#upload(hosts, state, isUnread)
     if (failures.length === hosts.length)
       throw new DeployError({
         code: 'state-not-stored',
@@ -172,7 +174,7 @@ export class Replica {
     const { base } = this
     const behind = hosts.filter((host) => this.held.get(host) !== base?.id)
     if (base === undefined || behind.length === 0) return
-    this.#warnOf(await this.#upload(behind, { id: base.id, sealed: this.#options.local.sealed(base) }))
+    this.#warnOf(await this.#upload(behind, { ...base, sealed: this.#options.local.sealed(base) }))
   }
 
   /** Makes the state the base, with these local files. Returns the place of the previous directory, if `keepsOld` is set. */
@@ -228,13 +230,19 @@ export class Replica {
     })
   }
 
-  async #upload(hosts: readonly string[], { id, sealed }: Pick<Opened, 'id' | 'sealed'>): Promise<Failure[]> {
+  /** A file that is no ancestor of the state may be the only copy of a newer one, so the host keeps it. */
+  async #upload(
+    hosts: readonly string[],
+    state: Manifest & Pick<Opened, 'sealed'>,
+    isUnread = false,
+  ): Promise<Failure[]> {
     const { shelves, signal } = this.#options
     const failures = await Promise.all(
       hosts.map(async (host): Promise<Failure[]> => {
         try {
-          await shelves.upload(host, sealed, this.held.get(host))
-          this.held.set(host, id)
+          const held = this.held.get(host)
+          await shelves.upload(host, state.sealed, held, isUnread || !this.knows(held, state))
+          this.held.set(host, state.id)
           return []
         } catch (error) {
           if (signal.aborted || !(error instanceof DeployError)) throw error

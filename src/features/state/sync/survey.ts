@@ -15,8 +15,8 @@ export function hostsHolding(held: Holdings, isMeant: (id: string | undefined) =
 /** The files on the hosts. */
 export interface Shelves {
   download(host: string): Promise<Buffer>
-  /** Replaces the file completely or not at all, and only if it still has the ID `expected`. */
-  upload(host: string, sealed: Buffer, expected: string | undefined): Promise<void>
+  /** Replaces the file completely or not at all, and only if it still has the ID `expected`. `keepsOld` renames the old one. */
+  upload(host: string, sealed: Buffer, expected: string | undefined, keepsOld: boolean): Promise<void>
 }
 
 export interface Survey {
@@ -88,7 +88,7 @@ export function wrongPassphrase(where: string): DeployError {
     message: `wrong passphrase: it does not open the shared state ${where}`,
     next: [
       'check it for typing errors and spaces; another administrator may have changed it',
-      'if it is lost, set a new one and store the files of a controller again: etcd-deploy state resolve --keep local',
+      'only if no administrator has it any more, see "A lost passphrase" in docs/shared-state.md',
     ],
     exitCode: exitCode.usage,
   })

@@ -2,6 +2,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 
 import { DeployError, exitCode, refusedError, usageError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
 import { nameProblem } from '../../../inventory/names.ts'
 import { confirmedOr } from '../../../session/confirm.ts'
 import { cleanLine } from '../../../ui/text.ts'
@@ -120,7 +121,7 @@ function statesIn(folder: string, cluster: string | undefined): Copy[] {
       message: `${folder} has no backup with a file CLUSTER-TIME-NODE.state.age beside it`,
       next: [
         'if backup.copyWith has encrypted or renamed the copies, restore them to their names first',
-        'without a state, restore with a new CA: etcd-deploy snapshot restore FILE',
+        `without a state, restore with a new CA: ${suggest`snapshot restore FILE`}`,
       ],
       exitCode: exitCode.usage,
     })

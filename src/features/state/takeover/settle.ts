@@ -6,16 +6,18 @@ import { pathText } from '../../../inventory/describe.ts'
 import { secretText } from '../../../inventory/explain/entry.ts'
 import type { Cluster, SecretSource } from '../../../inventory/model.ts'
 import { examineInventory } from '../../../inventory/resolve.ts'
-import { loadCluster } from '../../../session/load-cluster.ts'
 import type { Opened } from '../format/stored.ts'
 import { entryText, isSameCluster } from '../history.ts'
-import { meaningOf, spellingOf, writtenInventory } from '../inventory.ts'
+import { writtenInventory } from '../inventory.ts'
 import { LocalCopy } from '../local/copy.ts'
 import { partsOf, reportFetched } from '../run/parts.ts'
 import type { Holdings } from '../sync/survey.ts'
 import { resolved } from './resolved.ts'
 import type { Takeover } from './session.ts'
 import { writeInventory, type Wishes } from './write-inventory.ts'
+import { loadInventory } from '../../../inventory/load.ts'
+import { agreement } from '../standing/compare.ts'
+import { withItsState } from '../../../session/load-cluster.ts'
 
 /** Makes the current directory a controller with these states, the first of which is the newest. Returns its cluster. */
 export async function settle(
@@ -28,7 +30,8 @@ export async function settle(
   const [newest] = states
   refuseOtherCluster(newest)
   const { file, isNew } = await writeInventory(newest.inventory, wishes, emit)
-  const { cluster, state } = await loadCluster(file, reveal, { connects: false })
+  const cluster = await loadInventory(file, { connects: false })
+  const { state } = withItsState(cluster, reveal)
   if (cluster.name !== newest.cluster)
     throw usageError(`${file} describes the cluster ${cluster.name}, not ${newest.cluster}`, 'use an empty directory')
   const { local, replica } = partsOf({ ...takeover, cluster, state, connections: new Map() }, command, vault)
@@ -37,14 +40,15 @@ export async function settle(
   reportFetched(emit, fetched)
   if (fetched === undefined && replica.base !== undefined)
     emit({ type: 'note', message: `this directory already has the shared ${entryText(replica.base)}` })
-  if (isNew)
-    await local.update({
-      agreed: { meaning: meaningOf(newest.inventory), spelling: spellingOf(writtenInventory(cluster)) },
-    })
+  if (isNew) await local.update(agreement(newest.inventory, writtenInventory(cluster)))
+  reportNeeds(emit, cluster)
+  return cluster
+}
+
+export function reportNeeds(emit: Takeover['emit'], cluster: Cluster): void {
   const lines = needsOf(cluster)
   if (lines.length > 0)
     emit({ type: 'note', message: 'the inventory still needs these secrets and files, which are in no state:', lines })
-  return cluster
 }
 
 /** The value of `-i` for this inventory. Undefined if commands find it by themselves. */

@@ -13,8 +13,9 @@ import { editInventory, shown, type InventoryEdit } from '../../../inventory/sou
 import { moveEdits } from '../../../inventory/source/move-edits.ts'
 import { tryInventory } from '../../../inventory/trial.ts'
 import type { Raw } from '../../../session/inventory/answers.ts'
-import { meaningText, type WrittenInventory } from '../inventory.ts'
+import { meaningText, signerIn, valuesOf, type WrittenInventory } from '../inventory.ts'
 import { resolved } from './resolved.ts'
+import { placeCa } from '../standing/signer.ts'
 
 /** The state does not know who could read a file, and an imported one may have secrets. */
 const privateMode = 0o600
@@ -32,13 +33,16 @@ export interface Wishes {
  * are written as JSON too. Returns the file to use.
  */
 export async function writeInventory(
-  { main, sources, value }: WrittenInventory,
+  inventory: WrittenInventory,
   wishes: Wishes,
   emit: Emit,
 ): Promise<{ file: string; isNew: boolean }> {
+  const { main, sources, value } = inventory
   const file = resolve(main)
   const values = join(dirname(file), `${String(value['cluster'])}.values.json`)
   const edits = [...loginEdits(value, file, wishes), ...addressEdits(value, file, wishes)]
+  const [from, { ca, files }] = [signerIn(value)?.ca, placeCa(inventory, file)]
+  if (from !== undefined && ca !== undefined && ca !== from) edits.push({ path: ['tls', 'signer', 'ca'], from, to: ca })
   const edited = edits.reduce<unknown>((raw, { path, to }) => withValue(raw, path, to), value) as Raw
   resolved(edited, file)
   const existing = [values, file].find((each) => existsSync(each))
@@ -49,6 +53,7 @@ export async function writeInventory(
       emit({ type: 'warning', message: `${name} differs from the file in the state, and was not overwritten` })
   }
   if (existing !== undefined) return { file: existing, isNew: false }
+  writeFiles(files)
   const original = Buffer.from(sources[main] ?? '', 'base64')
   const tried = await tryEdits(file, original, edits, edited)
   if ('why' in tried) {
@@ -77,7 +82,7 @@ async function tryEdits(
   makeDirectory(dirname(file), 0o755)
   const trial = await tryInventory(file, edited.text)
   if ('why' in trial) return trial
-  const value = JSON.parse(JSON.stringify(trial.cluster.state?.declared ?? {})) as Raw
+  const value = valuesOf(trial.cluster)
   if (meaningText({ value }) !== meaningText({ value: expected }))
     return { why: 'it yields other values than on the controller that has applied it' }
   return { content: encodeLike(original, edited.text) }

@@ -10,6 +10,7 @@ import { vaultOf, type Vault } from '../../../../src/features/state/format/vault
 import type { AppliedInventory } from '../../../../src/features/state/inventory.ts'
 import { LocalCopy } from '../../../../src/features/state/local/copy.ts'
 import { Replica, type Fetched } from '../../../../src/features/state/sync/replica.ts'
+import type { CheckFit } from '../../../../src/features/state/sync/fit.ts'
 import { resolved } from '../../../../src/features/state/takeover/resolved.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { crlTimes } from '../../../../src/pki/crl-times.ts'
@@ -121,10 +122,16 @@ export class Controller {
     return this.change(() => this.state.createPki(this.cluster.tls, notBefore))
   }
 
-  resolve(keep: string): Promise<boolean> {
+  resolve(keep: string, checkFit: CheckFit = async () => []): Promise<boolean> {
     const ask = { confirm: async (question: string) => this.questions.push(question) > 0 } as never
     const session = { cluster: this.cluster, state: this.state, ask, emit: () => {}, changed: new Set<string>() }
-    return resolveFork(session, { local: this.local, vault: this.vault, replica: this.connect() }, hostNames, keep)
+    return resolveFork(
+      session,
+      { local: this.local, vault: this.vault, replica: this.connect() },
+      hostNames,
+      keep,
+      checkFit,
+    )
   }
 
   async store(): Promise<PkiStore> {

@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { refusalOn } from '../../../../src/engine/problem.ts'
+import type { CheckFit } from '../../../../src/features/state/sync/fit.ts'
 import { headsOf, longestHistory, successorOf, type Lineage } from '../../../../src/features/state/history.ts'
 import { Controller, Crash, hostNames, inventory, quickVault, twoControllers } from './controllers.ts'
 
@@ -157,6 +159,19 @@ test('a fork shows both histories, and resolve keeps the certificates and revoca
   await ben.fetch()
   const store = await ben.store()
   expect(serials.map((serial) => store.knows(serial) && store.isRevoked(serial))).toEqual([true, true])
+})
+
+test('resolve refuses the branch that does not fit the members, and names the one that does', async () => {
+  const { ana, ben } = await twoControllers()
+  await ana.change(() => ana.issue('one'), { hosts: ['node1'] })
+  const nextCa = { from: 'new', key: 'ecdsa-p256', subject: {}, years: 10, notBefore: new Date() } as const
+  const { id } = await ben.change(async () => (await ben.store()).beginCa(nextCa), { hosts: ['node2', 'node3'] })
+  const checkFit: CheckFit = async (store) => (store?.next === undefined ? refusalOn('node2', { message: '' }) : [])
+  await expect(ana.resolve('local', checkFit)).rejects.toMatchObject({
+    code: 'pki-outdated',
+    next: [expect.stringContaining(`--keep ${id.slice(0, 8)}`)],
+  })
+  expect(await ana.resolve(id.slice(0, 8), checkFit)).toBe(true)
 })
 
 test('a state that is older than the whole history counts as an ancestor', () => {

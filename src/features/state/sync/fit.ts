@@ -1,0 +1,28 @@
+import { refusedError } from '../../../base/errors.ts'
+import { suggest } from '../../../base/suggest.ts'
+import type { Problem } from '../../../engine/problem.ts'
+import { observeHosts } from '../../../observe/hosts.ts'
+import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
+import type { PkiStore } from '../../../pki/store.ts'
+import { checkCrlMatch } from '../../../preflight/crl-match.ts'
+import { checkPkiMatch } from '../../../preflight/pki-match.ts'
+import type { Session } from '../../../session/session.ts'
+
+/** Returns the signs on the hosts that a `pki/` lacks their CA, certificates or revocations. */
+export type CheckFit = (store: PkiStore | undefined) => Promise<Problem[]>
+
+/** The hosts are read only once, and only if a branch is checked. */
+export function fitWithMembers(session: Session): CheckFit {
+  // An old inventory may be from before TLS.
+  const cluster = { ...session.cluster, tls: { ...session.cluster.tls, mode: 'mutual' as const } }
+  let reading: Promise<ObservedState> | undefined
+  return async (store) => {
+    const observed = await (reading ??= observeHosts({ ...session, cluster }))
+    if (reachedHosts(observed).length === 0)
+      throw refusedError({
+        message: 'no host could be read, so pki/ was not compared with the members',
+        next: `to find the cause: ${suggest`status`}`,
+      })
+    return [...checkPkiMatch(cluster, observed, store), ...(await checkCrlMatch(cluster, observed, store))]
+  }
+}

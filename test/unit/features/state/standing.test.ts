@@ -1,0 +1,111 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { refusedError, type DeployError } from '../../../../src/base/errors.ts'
+import { suggest, suggestionsIn } from '../../../../src/base/suggest.ts'
+import { program } from '../../../../src/cli/program.ts'
+import { declaredCommands } from '../../../../src/engine/command-traits.ts'
+import { meaningOf } from '../../../../src/features/state/inventory.ts'
+import { around } from '../../../../src/features/state/run/around.ts'
+import { Keeper } from '../../../../src/features/state/run/keeper.ts'
+import { standingOf } from '../../../../src/features/state/standing/working-cluster.ts'
+import { beginOperation } from '../../../../src/session/operation/record.ts'
+import { value } from './controllers.ts'
+import { dialog, json, team } from './team.ts'
+
+program(() => {})
+const page = readFileSync(new URL('../../../../docs/shared-state.md', import.meta.url), 'utf8')
+const rowOf = (start: string): string[] =>
+  new RegExp(`^\\| ${start}.*`, 'm')
+    .exec(page)![0]
+    .split('|')
+    .slice(2, -1)
+    .map((cell) => cell.trim())
+
+const newer = { ...value, version: '3.7.4' }
+const edit = { tls: { leafDays: 100 } }
+const history = [json(value), json(newer)]
+const situations: Record<string, [own: object, hadFirst: boolean]> = {
+  current: [{ ...newer, ...edit }, true],
+  old: [value, true],
+  earlier: [value, false],
+  'old and edited': [{ ...value, ...edit }, true],
+  unknown: [{ ...value, ...edit }, false],
+}
+
+test.each(rowOf('command +\\| current').map((name, column) => ({ name, column })))(
+  'every command follows the table of the manual if the inventory is $name',
+  async ({ name, column }) => {
+    const [own, hadFirst] = situations[name]!
+    const { ben, written } = await team(history, json(own), hadFirst)
+    const expectRow = async (command: string, row: string): Promise<void> => {
+      const cell = rowOf(`${row}:`)[column]
+      const standing = await standingOf(written, command)
+      const { cluster } = standing
+      const applying = (...flags: string[]): Promise<string> =>
+        new Keeper(
+          { ...dialog(...flags), cluster } as never,
+          command,
+          { local: ben.local, shelves: {} } as never,
+          standing,
+        )
+          .beforeApplying('certificates')
+          .then(
+            () => 'runs',
+            ({ code }: DeployError) => code,
+          )
+      const isAsked = cell === 'update first' || (cell === 'yours' && name !== 'current')
+      expect([cluster.version, cluster.tls.leafDays, await applying(), await applying('--yes')], command).toEqual([
+        cell === 'yours' ? written.version : newer.version,
+        cell === 'yours' || cell === 'both' ? written.tls.leafDays : 365,
+        isAsked ? 'inventory-outdated' : 'runs',
+        cell === 'update first' ? 'inventory-outdated' : 'runs',
+      ])
+    }
+    const applies = /^\| applies:.*/m.exec(page)![0]
+    expect(declaredCommands().size).toBeGreaterThan(50)
+    for (const [command, { kind }] of declaredCommands())
+      await expectRow(command, applies.includes(`\`${command}\``) ? 'applies' : kind)
+    await ben.state.record.write(beginOperation({ name: 'upgrade', args: {}, finish: suggest`upgrade` }))
+    await expectRow('upgrade', 'resumes')
+    await expectRow('member add', 'changes')
+  },
+)
+
+test('the note of an earlier release still tells an edited file from an old one', async () => {
+  const { ben, written } = await team(history, json(value), false)
+  const differenceAfter = async (had: typeof value): Promise<string | undefined> => {
+    await ben.local.update({ agreed: { meaning: meaningOf({ main: '', sources: {}, value: had }), spelling: '' } })
+    return (await standingOf(written, 'status')).outdated?.difference
+  }
+  expect([await differenceAfter(newer), await differenceAfter(value)]).toEqual([undefined, 'old'])
+})
+
+test('a plan that is refused shows the applied inventory, and gives no advice from the old one', async () => {
+  const { ben, written } = await team(history, json(value))
+  const session = { ...dialog(), cluster: written, state: ben.state, connections: new Map(), changed: new Set() }
+  const error = refusedError({ code: 'version-differs', message: '', next: suggest`upgrade 3.6.17` })
+  await expect(around(session as never, { command: 'plan', options: {} }, () => Promise.reject(error))).rejects.toBe(
+    error,
+  )
+  expect(suggestionsIn(error.next.join('\n')).map(({ args }) => args)).toEqual([
+    ['state', 'fetch', '--update-inventory'],
+  ])
+  expect(session.events).toMatchObject([{ diff: expect.stringContaining('3.7.4') }, { code: 'inventory-outdated' }])
+})
+
+test('logins and sources of secrets stay those of this controller', async () => {
+  const of = (user: string) => ({
+    ...value,
+    ssh: { user },
+    auth: { users: { db: { roles: [], password: { env: user } } } },
+    tls: { clients: { db: { cn: false, deliver: { to: [{ host: 'db1', key: `/${user}` }], directory: '/etc/db' } } } },
+  })
+  const node4 = { address: '192.0.2.4', ssh: { port: 2222, key: '/ana', config: '/ana-config' } }
+  const { written } = await team(
+    [json(of('ana')), json({ ...of('ana'), nodes: { ...value.nodes, node4 } })],
+    json(of('ben')),
+  )
+  const { cluster, outdated } = await standingOf(written, 'maintain')
+  expect([outdated?.difference, cluster.nodes[3]?.ssh]).toMatchObject(['old', { user: 'ben', port: 2222 }])
+  expect(JSON.stringify(cluster)).not.toMatch(/\bana\b/)
+})

@@ -1,0 +1,46 @@
+import { writeFileSync } from 'node:fs'
+import type { RunEvent } from '../../../../src/engine/events.ts'
+import { writtenInventory, type WrittenInventory } from '../../../../src/features/state/inventory.ts'
+import { appliedNow } from '../../../../src/features/state/run/parts.ts'
+import { agreement } from '../../../../src/features/state/standing/compare.ts'
+import { loadInventory } from '../../../../src/inventory/load.ts'
+import type { Cluster } from '../../../../src/inventory/model.ts'
+import { createAsk } from '../../../../src/ui/ask.ts'
+import { Controller, hostNames, twoControllers } from './controllers.ts'
+
+/** The files of a controller by their names. The first one is the inventory. */
+export type Sources = Record<string, string>
+
+/** Ana applies the inventories in turn. Ben has `own`, and with `hadFirst`, his directory was up to date with the first one. */
+export async function team(applied: readonly Sources[], own: Sources, hadFirst = true) {
+  const { ana, ben } = await twoControllers()
+  let first: WrittenInventory | undefined
+  for (const sources of applied) {
+    // Node.js loads each path only once.
+    const inventory = writtenInventory(await loaded(new Controller(new Map()), sources))
+    const replica = ana.connect()
+    await replica.store(hostNames, appliedNow(inventory, replica.base?.inventory))
+    first ??= inventory
+  }
+  await ben.fetch()
+  if (hadFirst && first !== undefined) await ben.local.update(agreement(first))
+  return { ben, written: await loaded(ben, own) }
+}
+
+export function json(values: object): Sources {
+  return { 'inventory.json': JSON.stringify(values) }
+}
+
+/** A run without a terminal, with these options. */
+export function dialog(...flags: string[]) {
+  const { signal } = new AbortController()
+  const events: RunEvent[] = []
+  const ask = createAsk({ given: new Set(flags), signal, aside: (work) => work(), isUnattended: true })
+  return { signal, ask, events, emit: (event: RunEvent) => void events.push(event) }
+}
+
+function loaded({ cluster }: Controller, sources: Sources): Promise<Cluster> {
+  const pathOf = (name = ''): string => cluster.file.replace('inventory.json', name)
+  for (const [name, text] of Object.entries(sources)) writeFileSync(pathOf(name), text)
+  return loadInventory(pathOf(Object.keys(sources)[0]), { connects: false })
+}
