@@ -44,7 +44,7 @@ export function merged<T>(base: unknown, winner: T, other: T): T {
  */
 export function forController(shared: Values, ownValues: Values, otherValues: Values, signer: Values = {}): Values {
   const [whole, own, other] = [typed(shared), typed(ownValues), typed(otherValues)]
-  const nodes = Object.entries(whole.nodes).map(([name, node]) => [
+  const nodes = Object.entries(whole.nodes).map(([name, node]): [string, object] => [
     name,
     { ...node, ssh: loginOf(node, own.nodes[name], other.nodes[name]) },
   ])

@@ -28,7 +28,7 @@ test('a recovery with a copy from the middle of a rotation does not trust the re
 
 test('a recovery keeps a revocation that a CA has signed which the copy lacks', async () => {
   const store = await createPki(join(temporaryFolder(), 'pki'), of.name, of.tls, notBefore)
-  const { serial } = (await store.issue([leafRequest({ kind: 'client' })]))[0]!
+  const { serial } = (await store.issue([{ ...leafRequest({ kind: 'client' }), name: 'app' }]))[0]!
   const older = await copyOf(store)
   await store.issueFrom(await store.beginCa(nextCa))
   await store.revoke(

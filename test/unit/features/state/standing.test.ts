@@ -12,7 +12,7 @@ import { beginOperation } from '../../../../src/session/operation/record.ts'
 import { value } from './controllers.ts'
 import { dialog, json, team } from './team.ts'
 
-program(() => {})
+program('0.0.0', () => {})
 const page = readFileSync(new URL('../../../../docs/shared-state.md', import.meta.url), 'utf8')
 const rowOf = (start: string): string[] =>
   new RegExp(`^\\| ${start}.*`, 'm')
