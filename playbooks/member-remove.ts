@@ -13,20 +13,27 @@ import {
   disableMember,
 } from 'etcd-deploy'
 
+/** These stages change no file of the other members, so they can run while another operation is paused. */
+export const leaving = leaveStages([
+  { name: 'the member is removed from the cluster', brings: 'out of the cluster', steps: [leaveCluster] },
+  {
+    name: 'the removed member is gone from its host',
+    brings: 'off its host',
+    steps: onRemovedHost([removeBackupTimer, disableMember, archiveData({ purge: false }), removeFiles]),
+  },
+])
+
 /** Removes a member permanently. Its data is renamed on its host, and its service is disabled. */
 export default definePlaybook({
   name: 'member remove',
-  stages: leaveStages([
-    { name: 'the member is removed from the cluster', brings: 'out of the cluster', steps: [leaveCluster] },
-    {
-      name: 'the removed member is gone from its host',
-      brings: 'off its host',
-      steps: onRemovedHost([removeBackupTimer, disableMember, archiveData({ purge: false }), removeFiles]),
-    },
-    {
-      name: 'the settings of the other members no longer contain it',
-      brings: 'its name from all',
-      steps: [certificates, etcdctl, configuration, backupTimers],
-    },
-  ]),
+  stages: [
+    ...leaving,
+    ...leaveStages([
+      {
+        name: 'the settings of the other members no longer contain it',
+        brings: 'its name from all',
+        steps: [certificates, etcdctl, configuration, backupTimers],
+      },
+    ]),
+  ],
 })

@@ -44,11 +44,11 @@ export const recordedRemoval = {
   stages: async (record) => {
     const leaves = leaverRecorded(record)
     if (leaves === undefined) return undefined
-    const { default: playbook } = await import('../../../playbooks/member-remove.ts')
+    const { default: playbook, leaving } = await import('../../../playbooks/member-remove.ts')
     const paused = record.suspended && (await knownOperation(record.suspended))?.running
     const keepsFiles = paused?.clusterAt !== undefined || paused?.mixesReleases === true
     return {
-      stages: playbook.stages.slice(0, keepsFiles ? -1 : undefined),
+      stages: keepsFiles ? leaving : playbook.stages,
       running: { ...paused, ...removing(leaves) },
     }
   },

@@ -2,19 +2,16 @@ import { existsSync } from 'node:fs'
 
 import { clusterTokenOn } from '../../../observe/cluster-token.ts'
 import { refusedError, type DeployError } from '../../../base/errors.ts'
-import type { DesiredSnapshot, EtcdStep } from '../../../desired/state.ts'
+import type { DesiredSnapshot } from '../../../desired/state.ts'
 import { writeRecord } from '../../../engine/intent.ts'
 import { idsOfNewCluster } from '../../../etcd/member-ids.ts'
 import { clientUrls, peerUrl } from '../../../etcd/urls.ts'
 import { reached } from '../../../observe/state.ts'
 import { contextOf, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
-import { configuration } from '../../../steps/configuration.ts'
-import { stage } from '../../../steps/playbook.ts'
 import type { RestoredUsers } from '../../auth/api.ts'
 import { proveWrites } from '../restore/prove-writes.ts'
 import { restorationOf, startOver, type Restoration } from '../restore/recorded.ts'
-import { restoreData } from '../restore/steps.ts'
 import { usersForFirst } from '../users/settle.ts'
 import { among, runAmong, type Forming } from './forming.ts'
 import { findFile, type HostFile } from './host-file.ts'
@@ -28,10 +25,7 @@ export async function restoreFirst(forming: Forming): Promise<RestoredUsers | un
   const { path } = await findSource(session, source, recorded)
   // The first host may be lost, so the others need the record too.
   await withLocks(session, (locked) => writeRecord(running.intent, contextOf(locked)))
-  const stages = [
-    stage('the host of the first member is ready', (await stepsOfUp()).before),
-    stage('the first member has the data', [restoreData]),
-  ]
+  const { stages } = (await import('../../../../playbooks/recover.ts')).restoreFirstMember
   const restores = desiredSnapshot({ ...source, path }, recorded)
   const observed = await runAmong(forming, [source.host], stages, { may: 'form', restores })
   const users = await usersForFirst(session, recorded, source.host)
@@ -48,7 +42,7 @@ export async function restoreFirst(forming: Forming): Promise<RestoredUsers | un
 export async function startFirst(forming: Forming): Promise<void> {
   const { session, running, source } = forming
   const { cluster, emit } = session
-  const stages = [stage('the first member serves', [configuration, ...(await stepsOfUp()).after])]
+  const { stages } = (await import('../../../../playbooks/recover.ts')).startFirstMember
   const restores = desiredSnapshot(source, restorationOf(running.intent.operation))
   const observed = await runAmong(forming, [source.host], stages, { restores })
   const alone = among(forming, [source.host])
@@ -71,13 +65,6 @@ export async function findSource(session: Session, onHost: HostFile, { source }:
 function desiredSnapshot({ path, sizeBytes }: HostFile, { raise }: Restoration): DesiredSnapshot {
   // The file was verified before the record was written, and a second pass would prolong the outage.
   return { file: path, sizeBytes, sha256: '', isProven: false, isOnHost: true, ...(raise !== undefined && { raise }) }
-}
-
-async function stepsOfUp(): Promise<{ before: EtcdStep[]; after: EtcdStep[] }> {
-  const { default: playbook } = await import('../../../../playbooks/up.ts')
-  const steps = playbook.stages.flatMap((each) => each.steps)
-  const at = steps.indexOf(restoreData)
-  return { before: steps.slice(0, at), after: steps.slice(at + 1) }
 }
 
 function sourceIsMissing({ host, path }: HostFile): DeployError {

@@ -17,7 +17,7 @@ import { hostChange } from '../../../steps/host-change.ts'
 import { runs } from '../../../steps/stop.ts'
 import { namesOf } from '../restore/members.ts'
 import { restorationOf } from '../restore/recorded.ts'
-import { applyWave, throwAll } from '../restore/stop-members.ts'
+import { changeHosts, throwAll } from '../restore/stop-members.ts'
 import { among, runAmong, type Forming } from './forming.ts'
 
 /** Adds the other nodes one at a time, as `member add` does: each is a learner until it serves reads with the data, and has caught up. */
@@ -64,7 +64,7 @@ export async function awaitMembers(forming: Forming, before: ObservedState): Pro
         on.files.has(layoutOf(cluster).wasReady) && hasWholeMember(clusterOn(cluster, name), on) && !runs(on),
     )
     .map(([name]) => hostChange(name, start))
-  if (starts.length > 0) await withLocks(session, async (locked) => throwAll(await applyWave(locked, starts, 1)))
+  if (starts.length > 0) await withLocks(session, async (locked) => throwAll(await changeHosts(locked, starts, 1)))
   const untilMs = performance.now() + Math.max(...cluster.nodes.map(({ timeouts }) => timeouts.startMs))
   for (let observed = before; ; observed = await observeHosts(session)) {
     const hosts = reachedHosts(observed).map(([, on]) => on)
@@ -85,7 +85,7 @@ export async function removeLost(forming: Forming, before: ObservedState): Promi
   const { cluster } = session
   const lost = membersToRemove(cluster, restorationOf(running.intent.operation).gone, before)
   if (lost.length === 0) return before
-  const { default: playbook } = await import('../../../../playbooks/member-remove.ts')
+  const { removeLostMember } = await import('../../../../playbooks/recover.ts')
   const { voters } = joinOrder(cluster, before)
   const others = voters.filter((name) => lost.every(({ node }) => node.name !== name))
   for (const { node, member } of lost) {
@@ -93,7 +93,7 @@ export async function removeLost(forming: Forming, before: ObservedState): Promi
       await (
         await session.state.openPki()
       )?.rememberLeft({ node, memberId: member.id, since: new Date().toISOString() })
-    await runAmong(forming, others, playbook.stages.slice(0, 1), { leaves: { name: node.name, id: member.id } })
+    await runAmong(forming, others, removeLostMember.stages, { leaves: { name: node.name, id: member.id } })
   }
   return observeHosts(session)
 }

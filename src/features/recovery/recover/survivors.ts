@@ -11,7 +11,7 @@ import { observeHosts } from '../../../observe/hosts.ts'
 import { hasWholeMember } from '../../../observe/member-data.ts'
 import { reached, withHost, type ObservedState } from '../../../observe/state.ts'
 import { unreachableHosts } from '../../../session/hosts-provider.ts'
-import { applyWave, stopMembers, throwAll } from '../restore/stop-members.ts'
+import { changeHosts, stopMembers, throwAll } from '../restore/stop-members.ts'
 import { databaseOf } from '../restore/copy-database.ts'
 import { survivorsOf } from '../restore/members.ts'
 import type { Session } from '../../../session/session.ts'
@@ -37,7 +37,7 @@ export async function settleSurvivors(session: Session, before: ObservedState): 
     doubts.set(node.name, 'its log is missing')
     return []
   })
-  throwAll((await applyWave(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
+  throwAll((await changeHosts(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
   // The members that were started may have found a leader, and the network may have healed during the questions.
   const observed = (starts.length === 0 && (await stillLeaderless(session, before))) || (await observeHosts(session))
   refuse(session, [...unreachableHosts(cluster, observed), ...checkNoLeader(cluster, observed)])

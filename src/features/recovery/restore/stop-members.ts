@@ -1,23 +1,22 @@
 import type { EtcdChange } from '../../../desired/state.ts'
-import { apply } from '../../../engine/apply.ts'
 import { allWaves } from '../../../engine/plan.ts'
 import { combineErrors, type DeployError } from '../../../base/errors.ts'
 import type { ObservedState } from '../../../observe/state.ts'
+import { applyWave } from '../../../session/apply.ts'
 import { stopAll } from '../../../steps/stop.ts'
-import { contextOf, type Session } from '../../../session/session.ts'
+import type { Session } from '../../../session/session.ts'
 
 /** Stops all members, so that their databases can be copied. The caller holds the locks. */
 export async function stopMembers(session: Session, observed: ObservedState, firstWave = 1): Promise<void> {
-  const desired = { cluster: session.cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
-  for (const [index, wave] of allWaves({ steps: [stopAll] }, desired, observed).entries())
-    throwAll(await applyWave(session, wave, firstWave + index))
+  for (const [index, wave] of allWaves({ steps: [stopAll] }, { cluster: session.cluster }, observed).entries())
+    throwAll(await changeHosts(session, wave, firstWave + index))
 }
 
-/** Returns the failures. */
-export async function applyWave(session: Session, wave: EtcdChange[], number: number): Promise<DeployError[]> {
+/** Applies a wave, and counts its hosts as changed. Returns the failures. */
+export async function changeHosts(session: Session, wave: EtcdChange[], number: number): Promise<DeployError[]> {
   if (wave.length === 0) return []
   for (const { host } of wave) session.changed.add(host)
-  return (await apply({ ...contextOf(session), probes: () => [] }, wave, number)).failures
+  return applyWave(session, wave, number)
 }
 
 export function throwAll(failures: readonly DeployError[]): void {

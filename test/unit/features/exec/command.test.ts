@@ -68,7 +68,7 @@ test('reports an unreachable host with exit code 1, and runs the command on the 
 test('explains how to run a shell command if it was given as a single argument', async () => {
   const { code, stderr } = await exec('--on', 'node1', '--', 'df -h | tail')
   expect(code).toBe(127)
-  expect(stderr).toContain('exec -- sh -c COMMAND')
+  expect(stderr).toMatch(/exec -i \S+ -- sh -c COMMAND/)
 })
 
 test('--json prints each output line, the exit code of each host, and the overall exit code', async () => {

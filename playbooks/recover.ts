@@ -1,0 +1,52 @@
+import {
+  accounts,
+  binaries,
+  certificates,
+  configuration,
+  definePlaybook,
+  directories,
+  discardRollbackFiles,
+  etcdctl,
+  leaveCluster,
+  leaveStages,
+  rememberFormed,
+  resetRootPassword,
+  restoreData,
+  rollingRestart,
+  stage,
+  start,
+} from 'etcd-deploy'
+
+// `recover` and `snapshot restore` form a large cluster through one member: `restoreFirstMember`, `startFirstMember`,
+// member-add.ts for each further node, and then up.ts. A small one needs only up.ts. See docs/recovery-states.md.
+
+/** No client is served yet, so the data can still be replaced. */
+export const restoreFirstMember = definePlaybook({
+  name: 'recover',
+  stages: [
+    stage('the host of the first member is ready', [
+      accounts,
+      directories,
+      binaries,
+      certificates,
+      etcdctl,
+      discardRollbackFiles,
+      configuration,
+    ]),
+    stage('the first member has the data', [restoreData]),
+  ],
+})
+
+/** From here on, the new cluster may have writes that no other source has. */
+export const startFirstMember = definePlaybook({
+  name: 'recover',
+  stages: [stage('the first member serves', [configuration, start, resetRootPassword, rememberFormed, rollingRestart])],
+})
+
+/** A resumed run first removes each member that has lost its host or its data since it joined. */
+export const removeLostMember = definePlaybook({
+  name: 'recover',
+  stages: leaveStages([
+    { name: 'the member is removed from the cluster', brings: 'out of the cluster', steps: [leaveCluster] },
+  ]),
+})
