@@ -37,7 +37,7 @@ function needsUndeclared(cluster: Cluster, { etcd }: ReachedHost): boolean {
 function factsOf(cluster: Cluster, { etcd, found }: ReachedHost): ErrorFacts {
   const source = cluster.auth?.root?.password
   if (source === undefined) return undeclared(cluster, found !== undefined)
-  const reset = suggest`auth reset-root ${cluster.nodes.length < 3 && '--allow-downtime'}`
+  const reset = suggest`auth enable --reset-root ${cluster.nodes.length < 3 && '--allow-downtime'}`
   // Only a member that etcd-deploy has set up can be restarted.
   const forgotten =
     found === undefined

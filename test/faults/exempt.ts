@@ -3,7 +3,6 @@ export const exempt: Readonly<Record<string, string>> = {
   monitoring: 'it works in pki/ alone, as certs issue does, and writes files elsewhere',
   maintain: 'it runs the stages of rotate-certs and space --reclaim, which are killed under their own names',
   'auth disable': 'it sends one request, which etcd applies whole or not at all',
-  'auth reset-root': 'it has one change that stops a member, which test/integration/login/forgotten.test.ts kills',
   'auth rotate-key': 'it writes one file in pki/, and then runs the same stage as auth enable',
   'snapshot save': 'it changes no host, and its file appears whole or not at all',
   'snapshot test': 'it changes no member, and the next test removes what a killed one has left',

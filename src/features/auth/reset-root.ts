@@ -28,7 +28,7 @@ import { needMemberForAuth, readAuthOn } from './users/read.ts'
 
 /** Gives root the password of the inventory without a login. The change goes through raft, so no write is lost. */
 export function authResetRoot(options: ChangeOptions): Promise<ExitCode> {
-  return withSession({ command: 'auth reset-root' }, options, async (whole) => {
+  return withSession({ command: 'auth enable --reset-root' }, options, async (whole) => {
     const { cluster, emit } = whole
     const secret = await newPassword(whole)
     const { sha256 } = bytesContent((await passwordFile(secret, cluster.name)).reveal())

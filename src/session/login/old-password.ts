@@ -16,7 +16,7 @@ export function replacedError({ user, by, at }: Replacement, source: SecretSourc
     tried: 'compare it with the passwords that were set',
     next: [
       `get the present password${by === '' ? '' : ` from ${by}`}, and use it instead`,
-      'only to make the old one valid again, and lock out clients with the present one, add --allow-old-password',
+      'only to make the old one valid again, and lock out clients with the present one, add --allow-old-password to up or auth enable',
     ],
   })
 }

@@ -32,16 +32,16 @@ export interface Decision {
 }
 
 /**
- * Decides the users of a restored cluster. They are those of the replaced cluster, with the roles of the inventory. If
- * the replaced cluster is unknown, the inventory alone decides, because any user or password in the data may be outdated.
+ * Decides the users of a restored cluster. They are those of the replaced cluster. If that is unknown, the
+ * inventory alone decides, because any user or password in the data may be outdated.
  */
 export async function decideUsers(known: Knowledge): Promise<Decision> {
   const { data, present, auth } = known
   const mustBeOn = present?.isOn ?? known.wasOn ?? auth !== undefined
   if (auth === undefined && !mustBeOn) return { users: data }
   const isOn = mustBeOn || data.isOn
-  // The recovery of a survivor takes nothing back, so edits of the inventory wait for `up`.
-  const applies = auth !== undefined && (present === undefined || changeLines(data, present).length > 0)
+  // An outdated inventory could open a closed cluster, and a survivor takes nothing back. So both wait for `up`.
+  const applies = auth !== undefined && (!present || (!present.isOn && changeLines(data, present).length > 0))
   const base = present ?? (applies ? undefined : data)
   const [users, roles] = [new Map(base?.users), new Map(base?.roles)]
   if (applies) {

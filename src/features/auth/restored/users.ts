@@ -6,14 +6,16 @@ import type { Problem } from '../../../engine/problem.ts'
 import { needsPassword } from '../../../etcd/login/layout.ts'
 import type { AuthStore } from '../../../etcd/snapshot/auth-store.ts'
 import { root } from '../../../inventory/auth-names.ts'
+import type { Auth, RevealSecret } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { keepOnHosts } from '../../../session/login/keep-on-hosts.ts'
 import { replacementOf } from '../../../session/login/password-history.ts'
 import { keptPassword } from '../../../session/login/passwords.ts'
 import type { Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
+import { silentReader } from '../status/read.ts'
 import { storedState } from '../stored.ts'
-import { comparePasswords, notePassword, type Password } from '../users/passwords.ts'
+import { comparePasswords, isTyped, notePassword, type Password, type Passwords } from '../users/passwords.ts'
 import { decideUsers, secretOf, type Decision, type Knowledge, type UserSources } from './decide.ts'
 import { matches, unread } from './hashes.ts'
 
@@ -28,13 +30,13 @@ export async function restoredUsers(
   const { cluster, reveal } = session
   const { auth } = cluster
   const store = auth && (await readableStore(session))
-  const known: Knowledge = {
-    ...found,
-    ...(hasMissedChange(found.present, store, clusterId) && { present: undefined, wasOn: true }),
-    auth,
-    passwords: auth ? await comparePasswords(auth, store, '', { reveal, allowsOld: () => false }) : new Map(),
-    kept: needsPassword(cluster) ? await keptOnHosts(session, store) : undefined,
-  }
+  const sources = hasMissedChange(found.present, store, clusterId)
+    ? { ...found, present: undefined, wasOn: true }
+    : found
+  const kept = needsPassword(cluster) ? await keptOnHosts(session, store, sources.present) : undefined
+  const asks = sources.present?.isOn !== true || kept?.length === 0
+  const passwords = auth ? await passwordsAtHand(auth, store, found.data, asks ? reveal : silentReader()) : new Map()
+  const known: Knowledge = { ...sources, auth, passwords, kept }
   return { ...known, ...(await decideUsers(known)) }
 }
 
@@ -51,15 +53,16 @@ export async function keepPasswords(session: Session, restored: RestoredUsers): 
 }
 
 /** Names the users that have lost the password of the data, and have not got that of the inventory. */
-export async function passwordProblems({ users, data, present, passwords, login }: RestoredUsers): Promise<Problem[]> {
+export async function passwordProblems({ users, data, passwords, login }: RestoredUsers): Promise<Problem[]> {
   const errors: DeployError[] = []
   for (const [name, password] of passwords) {
     const hash = users.users.get(name)?.hash
-    if (hash === undefined || hash === unread || password.kind === 'none') continue
+    if (hash === undefined && data.users.has(name)) errors.push(absentError(name))
+    if (hash === undefined || hash === unread || password.kind === 'none' || password.kind === 'removed') continue
     const isLogin = name === root && login !== undefined
     const isSame = hash === data.users.get(name)?.hash
     if (password.kind === 'keep') {
-      if (hash === '' && !isSame && present?.users.has(name) !== true) errors.push(lockedError(name, password))
+      if (!isSame && data.users.get(name)?.hash) errors.push((hash === '' ? lockedError : keptError)(name, password))
     } else if (hash === '' || (isLogin && login.isRandom)) errors.push(lockedError(name, password))
     else if (isSame || (isLogin && password.kind === 'missing')) continue
     else if (!('secret' in password && (await matches(password.secret, hash)))) errors.push(keptError(name, password))
@@ -72,20 +75,51 @@ function lockedError(user: string, password: Password): DeployError {
   return new DeployError({
     code: 'user-locked',
     message: `the restore locks the user ${user}, as its present password is not at hand${why}`,
-    next:
-      password.kind === 'keep'
-        ? `afterwards, set it on a host: sudo etcdctl user passwd -- ${quoteIfNeeded(user)}`
-        : `afterwards, provide the present password or a new one, and set it: ${suggest`up`}`,
+    next: howToSet(user, password),
   })
 }
 
 function keptError(user: string, password: Password): DeployError {
-  const why = 'error' in password ? password.error.message : 'the inventory has another one'
+  const why = 'error' in password ? password.error.message : 'the inventory does not have it'
   return new DeployError({
     code: 'password-not-checked',
     message: `the user ${user} keeps the password that it had before the restore, which is not at hand: ${why}`,
-    next: `afterwards, provide the present password, and check it: ${suggest`up`}`,
+    next: howToSet(user, password),
   })
+}
+
+function absentError(user: string): DeployError {
+  return new DeployError({
+    code: 'users-differ',
+    message: `the user ${user} was deleted and does not come back, although the inventory names it`,
+    next: `afterwards, see what the inventory would change: ${suggest`plan`}`,
+  })
+}
+
+function howToSet(user: string, { kind }: Password): string {
+  return kind === 'keep'
+    ? `afterwards, to set it on a host: sudo etcdctl user passwd -- ${quoteIfNeeded(user)}`
+    : `afterwards, provide the present password or a new one, and run: ${suggest`up`}`
+}
+
+/** A typing mistake must not become a password, so a typed one counts only if `pki/` or the data confirms it. */
+async function passwordsAtHand(
+  auth: Auth,
+  store: PkiStore | undefined,
+  data: AuthStore,
+  reveal: RevealSecret,
+): Promise<Passwords> {
+  const clusterId = storedState.read(store)?.clusterId ?? ''
+  const all = new Map(await comparePasswords(auth, store, clusterId, { reveal, allowsOld: () => false }))
+  for (const [user, password] of all) {
+    if (!isTyped(auth, user) || !('secret' in password) || password.kind === 'same') continue
+    if (await matches(password.secret, data.users.get(user)?.hash ?? '')) continue
+    all.set(user, {
+      kind: 'invalid',
+      error: new DeployError({ message: 'neither pki/ nor the data has the one that you typed' }),
+    })
+  }
+  return all
 }
 
 /** The only survivor may have been down while authentication was turned on, or while a password was changed. */
@@ -113,7 +147,11 @@ async function readableStore({ state, emit }: Session): Promise<PkiStore | undef
   }
 }
 
-async function keptOnHosts(session: Session, store: PkiStore | undefined): Promise<Secret[]> {
+async function keptOnHosts(
+  session: Session,
+  store: PkiStore | undefined,
+  present: AuthStore | undefined,
+): Promise<Secret[]> {
   const files = await Promise.all([...session.connections.keys()].map((name) => keptPassword(session, name)))
   const lines = new Set(
     files.map(
@@ -124,6 +162,11 @@ async function keptOnHosts(session: Session, store: PkiStore | undefined): Promi
     ),
   )
   const all = [...lines].filter((line) => line !== '' && Buffer.byteLength(line) <= 72).map((line) => new Secret(line))
-  const replacements = await Promise.all(all.map((secret) => replacementOf(store, root, secret)))
-  return all.filter((_, index) => replacements[index] === undefined)
+  // After an interrupted change, etcd may still have the password that counts as replaced.
+  const isChanging = storedState.read(store)?.passwords?.some(({ user, hash }) => user === root && hash === '') === true
+  const isValid = async (secret: Secret): Promise<boolean> =>
+    (await replacementOf(store, root, secret)) === undefined ||
+    (isChanging && matches(secret, present?.users.get(root)?.hash ?? ''))
+  const valid = await Promise.all(all.map(isValid))
+  return all.filter((_, index) => valid[index])
 }

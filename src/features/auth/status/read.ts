@@ -1,5 +1,5 @@
 import { DeployError, refusedError } from '../../../base/errors.ts'
-import type { Auth, Cluster, Node } from '../../../inventory/model.ts'
+import type { Auth, Cluster, Node, RevealSecret } from '../../../inventory/model.ts'
 import type { ObserveContext } from '../../../observe/hosts.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
@@ -33,8 +33,12 @@ export function compareWithoutAsking(
   found: FoundAuth,
   store: PkiStore | undefined,
 ): Promise<Comparison> {
+  return compare(auth, found, store, previewReader(cluster, silentReader()))
+}
+
+export function silentReader(): RevealSecret {
   const secret = (): Promise<never> => Promise.reject(refusedError({ message: 'only plan and up ask for it' }))
-  return compare(auth, found, store, previewReader(cluster, secretReader({ secret })))
+  return secretReader({ secret })
 }
 
 /** The passwords of this controller that were replaced since. Needs no host, and asks nothing. */

@@ -107,10 +107,10 @@ function foundIn({ name }: Node, readings: ReadonlyMap<string, HostReading>): Fo
   return parseAuth(name, reading?.outputs['auth']?.stdout ?? '')
 }
 
-function passwordsAfter(differences: readonly Difference[]): Map<string, Secret | 'none'> {
-  const after = new Map<string, Secret | 'none'>()
+function passwordsAfter(differences: readonly Difference[]): Map<string, Secret | 'none' | 'removed'> {
+  const after = new Map<string, Secret | 'none' | 'removed'>()
   for (const each of differences) {
-    if ('user' in each) after.set(each.user, each.secret ?? 'none')
+    if ('user' in each) after.set(each.user, each.secret ?? (each.kind === 'password' ? 'removed' : 'none'))
     else if (each.kind === 'deletion' && each.of === 'user') after.set(each.name, 'none')
   }
   return after

@@ -1,5 +1,5 @@
 import { DeployError, exitCode, usageError } from '../../../base/errors.ts'
-import type { Secret } from '../../../base/secret.ts'
+import { Secret } from '../../../base/secret.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import { secretText } from '../../../inventory/explain/entry.ts'
 import type { Auth, AuthUser, RevealSecret, SecretSource } from '../../../inventory/model.ts'
@@ -74,14 +74,16 @@ export function recordedHashes(store: PkiStore | undefined, clusterId: string): 
 export async function recordingPasswords<T>(
   store: PkiStore | undefined,
   clusterId: string,
-  after: ReadonlyMap<string, Secret | 'none'>,
+  after: ReadonlyMap<string, Secret | 'none' | 'removed'>,
   change: () => Promise<T>,
 ): Promise<T> {
   if (store === undefined || after.size === 0) return change()
   const [during, final] = [recordedHashes(store, clusterId), recordedHashes(store, clusterId)]
   for (const [user, password] of after) {
     final.delete(user)
-    if (password === 'none') continue
+    // No user can have the empty password, so it marks all earlier ones as replaced.
+    if (password === 'removed') await notePassword(store, user, new Secret(''))
+    if (typeof password === 'string') continue
     during.set(user, '')
     final.set(user, await notePassword(store, user, password))
   }

@@ -1,7 +1,5 @@
-import { DeployError } from '../../../base/errors.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { runScript } from '../../../engine/run-script.ts'
-import { scriptFailure } from '../../../engine/script-failure.ts'
 import { BrokenDatabase, type ReadBytes } from '../../../etcd/snapshot/bbolt-bytes.ts'
 import { readMeta } from '../../../etcd/snapshot/bbolt-meta.ts'
 import { Database } from '../../../etcd/snapshot/bbolt.ts'
@@ -39,7 +37,7 @@ export function readOnHost<T>(
       chunks.push(Buffer.from(chunk))
     }
     const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 60_000, stdoutTo })
-    if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
+    if (result.code !== 0) throw new BrokenDatabase(`it cannot be read: ${result.stderr.trim().slice(0, 200)}`)
     return Buffer.concat(chunks)
   })
 }

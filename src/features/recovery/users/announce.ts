@@ -35,7 +35,7 @@ export async function announceUsers(
   const member = memberForAuth(cluster, observed)
   const served = member && (await unlessFailing(session, readAuthOn(session, member)))
   if (served?.isOn === false && cluster.auth === undefined) return { oldUsers: { databases, wasOn: false } }
-  const stored = await newestUsers(session, databases)
+  const stored = recorded.hasOldAuth === true ? undefined : await newestUsers(session, databases)
   const isStale = stored === undefined || stored.isOn !== served?.isOn || stored.revision < (served.revision ?? 0)
   const present = served !== undefined && isStale ? withUnreadHashes(served) : stored
   const wantsUser = reachedHosts(observed).some(([, { etcd }]) => etcd?.wantsUser === true)
@@ -65,8 +65,11 @@ export function newer({ from }: Restoration, data: AuthStore, present: AuthStore
   return data.revision > present.revision ? { ...data, isOn: data.isOn || present.isOn } : present
 }
 
-export function warnOfUsers({ emit }: Session, { data, present, users }: RestoredUsers): void {
+/** Prints nothing that this run has printed already. */
+export function warnOfUsers({ emit, ask }: Session, { data, present, users }: RestoredUsers): void {
   const changes = changeLines(data, users)
+  if (announced.get(ask) === changes.join()) return
+  announced.set(ask, changes.join())
   const source = present === undefined ? 'the inventory, as the last ones are unknown' : 'the present cluster'
   if (changes.length > 0)
     emit({
@@ -89,4 +92,5 @@ function wouldOpen(message: string, way: string): DeployError {
   return refusedError({ code: 'restore-would-open', message, next: [way, withOption] })
 }
 
+const announced = new WeakMap<Session['ask'], string>()
 const withOption = 'for the users, passwords and authentication of the data instead, add --allow-old-auth'

@@ -21,7 +21,13 @@ export async function readPages<T>(session: Session, place: Place, reader: PageR
 
 /** Returns undefined if the database is damaged, or if its member has overwritten the pages meanwhile. */
 export function usersIn(session: Session, place: Place): Promise<AuthStore | undefined> {
-  return unlessFailing(session, readPages(session, place, readAuthStore))
+  const reading = readPages(session, place, readAuthStore)
+  if (!('host' in place)) return unlessFailing(session, reading)
+  // After a failure of the connection, the next run can read the users. They must not count as unknown.
+  return reading.catch((error: unknown) => {
+    if (!(error instanceof BrokenDatabase)) throw error
+    return undefined
+  })
 }
 
 /** The databases that the members of these hosts have now. */
@@ -38,7 +44,9 @@ export async function newestUsers(session: Session, databases: readonly HostFile
       const file = await findFile(session, database)
       return file && usersIn(session, file)
     })
-  return (await Promise.all(all))
+  // One host that fails does not hold up a restore if another one answers.
+  const read = await Promise.all(all.map((each) => unlessFailing(session, each)))
+  return (read.some((users) => users !== undefined) ? read : await Promise.all(all))
     .filter((users) => users !== undefined)
     .toSorted((a, b) => b.revision - a.revision || Number(b.isOn) - Number(a.isOn))[0]
 }

@@ -89,7 +89,7 @@ export async function userProblems(
   if (found?.isOn === false)
     return warning('auth-off', 'authentication is off in the restored cluster', `turn it on: ${suggest`auth enable`}`)
   if (found !== undefined && cluster.auth === undefined) return []
-  const decided = found && (restored ?? (await decidedEarlier(session, recorded)))
+  const decided = found && (restored ?? (await unlessFailing(session, decidedEarlier(session, recorded))))
   if (decided !== undefined) return passwordProblems(decided)
   return warning('auth-not-read', 'the restored users were not checked', `check them: ${suggest`up`}`)
 }
@@ -105,7 +105,7 @@ async function decide(session: Session, recorded: Restoration, place: Place): Re
   // The host with the newest database may have died since the question.
   const present = wasOn === true && last?.isOn === false ? undefined : newer(recorded, data, last)
   const restored = await restoredUsers(session, { data, present, wasOn }, recorded.clusterId)
-  if (present === undefined && wasOn !== undefined) warnOfUsers(session, restored)
+  warnOfUsers(session, restored)
   await keepPasswords(session, restored)
   return { restored, patch: await patchFor(session, place, data, restored.users) }
 }

@@ -56,6 +56,12 @@ test('an interrupted change counts, and so does the password that an older relea
   expect([await kindOf('one'), await kindOf('two')]).toEqual(['replaced', 'unrecorded'])
 })
 
+test('a password that was taken from its user counts as replaced', async () => {
+  await set('one')
+  await recordingPasswords(store, '1', new Map([['u', 'removed']]), async () => {})
+  expect(await kindOf('one')).toBe('replaced')
+})
+
 test('a deleted user can come back with its last password, but not with an earlier one', async () => {
   for (const password of ['one', 'two', undefined]) await set(password)
   expect([await kindOf('one'), await kindOf('two')]).toEqual(['replaced', 'unrecorded'])
