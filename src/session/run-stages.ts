@@ -1,7 +1,7 @@
 import { recordApplied } from './applied.ts'
 import { askingBeforeDowntime } from './ask-before-downtime.ts'
-import { recordSecrets, withoutReplacedSecrets } from './replaced-secrets.ts'
-import { inputsOf, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
+import { recordSecrets } from './replaced-secrets.ts'
+import { inputsOf, readSecrets, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
 import { askingBeforeOlderFiles } from './ask-before-older-files.ts'
 import type { Intent } from '../engine/intent.ts'
 import { applyStages } from './apply.ts'
@@ -36,8 +36,7 @@ export async function runStages(
   const writesAll = listed.some(({ steps }) => steps.some(({ inputs }) => inputs?.settings === 'all'))
   if (change.may !== 'restart') await session.sharing?.beforeApplying(writesAll ? 'all' : 'certificates')
   const { binaries, secretsOf } = inputsOf(listed)
-  const readable = await withReadableSecrets(session, secretsOf, { areOptional })
-  const uses = { binaries, secretsOf: await withoutReplacedSecrets(session, readable) }
+  const uses = { binaries, secretsOf: await withReadableSecrets(session, secretsOf, { areOptional }) }
   const opened = await openProvider(session, { ...(operation && { operation }), uses, ...change })
   const provider = askingBeforeDowntime(askingBeforeOlderFiles(opened, stages, session), stages, session, options)
   const work = { stages, provider, intent, pauses, atPause }
@@ -46,7 +45,7 @@ export async function runStages(
     throw error
   })
   await recordMembers(session, outcome.observed, change)
-  await recordSecrets(session, uses.secretsOf)
+  await recordSecrets(session, await readSecrets(session, uses.secretsOf))
   return outcome
 }
 

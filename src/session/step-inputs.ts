@@ -5,6 +5,7 @@ import { observeHosts } from '../observe/hosts.ts'
 import { isHealthy } from '../observe/members.ts'
 import { reachedHosts } from '../observe/state.ts'
 import type { ClusterChange } from './cluster-change.ts'
+import { refuseReplacedSecrets } from './replaced-secrets.ts'
 import type { Session } from './session.ts'
 import type { Secret } from '../base/secret.ts'
 import { featureFiles, type FeatureFiles } from '../etcd/feature-files.ts'
@@ -46,7 +47,8 @@ export async function withReadableSecrets(
   const readable: FeatureFiles[] = []
   for (const files of of) {
     try {
-      await readSecrets(session, [files])
+      // An operation may have ended the old cluster by now, so it must not wait for an answer.
+      await refuseReplacedSecrets(session, await readSecrets(session, [files]), { mayAsk: !areOptional })
       readable.push(files)
     } catch (error) {
       if (!(error instanceof DeployError) || session.signal.aborted) throw error
