@@ -55,6 +55,13 @@ export class KvClient {
     }
   }
 
+  /** Takes a slightly larger value than a transaction does. Returns its revision. */
+  async put(key: Buffer, value: Buffer): Promise<number> {
+    // oxfmt-ignore
+    const request: Field[] = [[1, key], [2, value]]
+    return (await this.#call({ method: 'KV/Put', what: 'write a key', request })).message(1).number(3)
+  }
+
   async txn(transaction: Transaction): Promise<TxnAnswer> {
     return txnAnswer(await this.#call({ method: 'KV/Txn', what: 'write keys', request: txnRequest(transaction) }))
   }

@@ -57,6 +57,10 @@ export class Message {
     return new Message(this.bytes(field))
   }
 
+  texts(field: number): string[] {
+    return (this.#bytes[field] ?? []).map(String)
+  }
+
   each<T>(field: number, read: (message: Message) => T): T[] {
     return this.allBytes(field).map((bytes) => read(new Message(bytes)))
   }

@@ -27,7 +27,7 @@ export class KeySpool {
     this.descriptor = descriptor
   }
 
-  put({ key, value, modRevision, lease }: KeyValue): void {
+  put({ key, value, modRevision, lease }: Omit<KeyValue, 'createRevision' | 'version'>): void {
     const { index } = this
     writeFileSync(this.descriptor, value)
     const spooled = { at: index.sizeBytes, sizeBytes: value.length, modRevision, hasLease: lease !== 0n }
@@ -41,6 +41,11 @@ export class KeySpool {
 
   get(key: Buffer): SpooledKey | undefined {
     return this.index.keys.get(key.toString('latin1'))
+  }
+
+  valueOfKey(key: Buffer): Buffer | undefined {
+    const spooled = this.get(key)
+    return spooled && this.value(spooled)
   }
 
   value({ at, sizeBytes }: SpooledKey): Buffer {

@@ -5,11 +5,10 @@ import { toExitCode } from '../../session/print-error.ts'
 import { withSession } from '../../session/session.ts'
 import { changeKinds, differences, type ChangeKind } from './compare.ts'
 import { keyText, valueText } from './key-text.ts'
-import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes.ts'
+import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes/label.ts'
+import { findTarget } from './kubernetes/namespace.ts'
 import { withMember } from './member.ts'
 import {
-  findPast,
-  neededMoment,
   readPresent,
   sourceText,
   withSpools,
@@ -18,10 +17,9 @@ import {
   type Present,
   type SourceJson,
 } from '../past/api.ts'
-import { keysText, limitOf, selectionOf } from './selection.ts'
+import { keysText, limitOf, selectionOf, targetOf, type SelectionOptions } from './selection.ts'
 
-export interface DiffOptions extends CommonOptions, MomentOptions {
-  exact?: true
+export interface DiffOptions extends CommonOptions, MomentOptions, SelectionOptions {
   values?: true
   limit?: string
 }
@@ -50,13 +48,18 @@ export interface DifferenceJson {
 
 export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> {
   return toExitCode(options, () => {
-    const [selection, wanted] = [selectionOf(text, options), neededMoment(options)]
-    const shown = { limit: limitOf(options.limit, options.json === true ? Infinity : 50), values: options.values }
+    const selection = selectionOf(text, options)
+    const target = targetOf(selection, options)
+    const shown = {
+      limit: limitOf(options.limit, options.json === true ? Infinity : 50),
+      values: options.values,
+      root: selection.root,
+    }
     return withSession({ command: 'keys diff', stdout: 'answer' }, options, (session) =>
       withSpools(session.state.snapshotFolder(), (newSpool) =>
         withMember(session, async (member) => {
           const search = { ...selection, session, member, newSpool }
-          const past = await findPast(search, wanted)
+          const past = await findTarget(search, target)
           const diff = await task(session.emit, { id: 'compare', what: 'compare with the present keys' }, async () =>
             diffOf(past, await readPresent(member.kv, search), shown),
           )
@@ -71,7 +74,7 @@ export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> 
 export async function diffOf(
   { source, spool: before }: Past,
   { revision, spool: after }: Present,
-  { limit, values }: { limit: number; values: true | undefined },
+  { limit, values, root }: { root?: string; limit: number; values: true | undefined },
 ): Promise<KeysDiffJson> {
   const counts = { deleted: 0, changed: 0, created: 0, unchanged: 0, leased: 0 }
   const keys: DifferenceJson[] = []
@@ -83,7 +86,7 @@ export async function diffOf(
       key: keyText(key),
       change: kind,
       hasLease,
-      kubernetes: kubernetesObject(key, old ?? now) ?? null,
+      kubernetes: kubernetesObject(key, old ?? now, root) ?? null,
       ...(values && { values: { past: old?.toString('base64') ?? null, present: now?.toString('base64') ?? null } }),
     })
   }
@@ -102,7 +105,7 @@ export function diffText({ source, revision, counts, keys }: KeysDiffJson): stri
   const heading = `then: ${sourceText(source)}\nnow:  revision ${revision}`
   const isEmpty = Object.values(counts).every((count) => count === 0)
   const total = isEmpty
-    ? 'no such key exists, then or now: check the prefix, in which * is no wildcard'
+    ? 'no such key exists, then or now: check the namespace or the prefix, in which * is no wildcard'
     : sums.join(', ') + leased
   return [heading, listed.join('\n'), total].filter((part) => part !== '').join('\n\n')
 }

@@ -7,7 +7,7 @@ import { toExitCode } from '../../session/print-error.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { whileReading } from '../../session/snapshot/reading.ts'
 import { keyText, valueText } from './key-text.ts'
-import { kubernetesObject, type KubernetesObject } from './kubernetes.ts'
+import { kubernetesObject, type KubernetesObject } from './kubernetes/label.ts'
 import { withMember } from './member.ts'
 import {
   findPast,

@@ -1,22 +1,64 @@
+import { posix } from 'node:path'
+
 import { usageError } from '../../base/errors.ts'
 import { words, type Suggestion } from '../../base/suggest.ts'
 import { prefixRange } from '../../etcd/kv/model.ts'
-import type { Keys } from '../past/api.ts'
+import { neededMoment, wantedOf, type Keys, type MomentOptions, type Search, type Wanted } from '../past/api.ts'
 import { keyFromText, keyText } from './key-text.ts'
+import { keyAt, namespaceKeys, rootArguments, usualRoot } from './kubernetes/layout.ts'
 
 /** The keys that a command is about. */
 export interface Selection extends Keys {
   prefix: Buffer
   /** The arguments that select these keys again. */
   args: Suggestion
+  /** The prefix of kube-apiserver. */
+  root: string
+  namespace?: string
 }
 
-export function selectionOf(text: string, { exact }: { exact?: boolean }): Selection {
+export interface SelectionOptions {
+  exact?: boolean
+  namespace?: string | undefined
+  etcdPrefix?: string | undefined
+}
+
+export type KeySearch = Search & Selection
+
+/** A moment, or the state just before the last deletion of a namespace. */
+export type Target = Wanted | { kind: 'deletion'; namespace: string }
+
+export function selectionOf(text: string, { exact, namespace, etcdPrefix = usualRoot }: SelectionOptions): Selection {
+  // kube-apiserver cleans its prefix in the same way.
+  const root = posix.join('/', keyFromText(etcdPrefix).toString('latin1'), '/')
+  if (namespace !== undefined) {
+    if (text !== '')
+      throw usageError(
+        'give a prefix or --namespace, not both',
+        'the prefix of kube-apiserver belongs in --etcd-prefix',
+      )
+    if (!/^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(namespace))
+      throw usageError(
+        `--namespace needs a name of small letters, digits and hyphens, not ${JSON.stringify(namespace.slice(0, 70))}`,
+      )
+    const args = words`--namespace ${namespace} ${rootArguments(root)}`
+    return { ...namespaceKeys(root, namespace), prefix: keyAt(root, ''), args, root, namespace }
+  }
   const prefix = keyFromText(text)
   if (exact === true && prefix.length === 0) throw usageError('the key is empty')
   // A word that begins with a hyphen would be an option.
-  const args = words`${text !== '' && keyText(prefix).replace(/^-/, String.raw`\x2d`)} ${exact === true && '--exact'}`
-  return { prefix, range: exact === true ? { key: prefix } : prefixRange(prefix), args }
+  const args = words`${text !== '' && keyText(prefix).replace(/^-/, String.raw`\x2d`)} ${exact === true && '--exact'} ${rootArguments(root)}`
+  return { prefix, range: exact === true ? { key: prefix } : prefixRange(prefix), args, root }
+}
+
+export function targetOf({ namespace }: Selection, options: MomentOptions): Target {
+  return namespace === undefined ? neededMoment(options) : (wantedOf(options) ?? { kind: 'deletion', namespace })
+}
+
+/** Shortens a list of lines. `count`: the length of the whole list. */
+export function firstOf(lines: readonly string[], most: number, count = lines.length): string[] {
+  const first = lines.slice(0, most)
+  return count > first.length ? [...first, `and ${(count - first.length).toLocaleString('en-US')} more`] : first
 }
 
 export function limitOf(text: string | undefined, otherwise: number): number {

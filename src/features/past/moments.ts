@@ -25,7 +25,7 @@ export async function markAt(
   session: Emitting,
   era: Era,
   moment: Extract<Moment, { kind: 'time' }>,
-): Promise<TimeMark | undefined> {
+): Promise<(TimeMark & { gap: string | undefined }) | undefined> {
   const { timeMs, againMs } = moment
   if (againMs !== undefined)
     session.emit({
@@ -41,25 +41,26 @@ export async function markAt(
   if (mark.revision > 0) session.emit({ type: 'note', message: markText(mark, timeMs), lines: [] })
   warnOfClocks(session, marks, mark, timeMs)
   const isKept = baseFor(mark.revision, era.backups, era.journal.spans) !== undefined
-  if (isKept && !mark.isExact) await warnOfGap(session, era, mark.revision)
-  return mark
+  return { ...mark, gap: isKept && !mark.isExact ? await warnOfGap(session, era, mark.revision) : undefined }
 }
 
-/** Warns if the journal lacks the revision after this one, although the cluster has saved later ones. */
-export async function warnOfGap({ emit }: Emitting, era: Era, revision: number): Promise<void> {
+/** Warns if the journal lacks the revision after this one, although the cluster has saved later ones. Returns the gap. */
+export async function warnOfGap({ emit }: Emitting, era: Era, revision: number): Promise<string | undefined> {
   const { backups, journal } = era
-  if (journal.segments.length === 0 || reachFrom(journal.spans, revision) > revision) return
+  if (journal.segments.length === 0 || reachFrom(journal.spans, revision) > revision) return undefined
   const later = [...journal.segments.map(({ after }) => after), ...backups.map((backup) => backup.revision)]
   const [to] = later.filter((each) => each > revision).toSorted((a, b) => a - b)
-  if (to === undefined) return
+  if (to === undefined) return undefined
   const from = revision + 1
   const times = timesText(timesAround(await marksOf(era, { from, to }), from, to)) ?? 'time unknown'
+  const gap = `the journal's gap from revision ${from} to ${to} (${times})`
   emit({
     type: 'warning',
     code: 'journal-gap',
-    message: `the journal has a gap from revision ${from} to ${to} (${times}), so the data is that before the gap${notAskedText(journal.notAsked)}`,
+    message: `the last revision that is kept for this time is ${revision}, because of ${gap}${notAskedText(journal.notAsked)}`,
     next: [`to see what can be restored: ${suggest`backup list`}`],
   })
+  return gap
 }
 
 /** Prints when a revision was written. Returns the last known time at which the cluster had no later one. */

@@ -3,12 +3,13 @@ import { join } from 'node:path'
 import { expect } from 'vitest'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import type { Site } from '../support/site.ts'
-import type { Followed } from './follow.ts'
+import { agreed, type Followed } from './follow.ts'
 import type { Reader } from './reader.ts'
 
 export function undo(site: Site, reader: Reader): Record<string, Followed> {
   let revision = ''
-  const atRevision = (command: string): string => command.replace('5120', revision)
+  // Without backups, no time is known.
+  const atRevision = (command: string): string => command.replace(/--revision 5120|--at 14:02/, `--revision ${revision}`)
   const count = async (): Promise<number> =>
     Number(await hostOutput('node1', 'etcdctl get /apisix/ --prefix --keys-only | grep -c . || :'))
   return {
@@ -32,12 +33,28 @@ export function undo(site: Site, reader: Reader): Record<string, Followed> {
             command.replace(/\S+$/, `${globSync(join(site.folder, '.etcd-deploy/snapshots/*.undo'))[0]} --yes`),
           after: async () => expect(await count()).toBe(1),
         },
+        'etcd-deploy keys log --namespace shop': {
+          before: deleteNamespace,
+          after: ({ stdout }) => (revision = /restore --namespace shop --revision (\d+)/.exec(stdout)?.[1] ?? ''),
+        },
+        'etcd-deploy keys restore --namespace shop': agreed,
+        'etcd-deploy keys diff --namespace shop --at 14:02': { typed: atRevision },
+        'etcd-deploy keys restore --namespace shop --at 14:02': { typed: atRevision },
         'etcd-deploy keys get /apisix/routes/7 --from backup.db > route.json': {
           after: () => expect(readFileSync(join(site.folder, 'route.json'), 'utf8')).toBe('newer'),
         },
       },
     },
   }
+}
+
+/** Only imitates Kubernetes: keys/namespace.test.ts has the real one. */
+function deleteNamespace(): Promise<string> {
+  const put = (deletionTimestamp?: Date): string => {
+    const object = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop', deletionTimestamp } }
+    return `etcdctl put /registry/namespaces/shop '${JSON.stringify(object)}'`
+  }
+  return hostOutput('node1', `${put()}; ${put(new Date())}; etcdctl del /registry/namespaces/shop`)
 }
 
 /** One host without TLS: the other tests of these commands have it. */

@@ -1,16 +1,15 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
 import { expect, onTestFinished, test } from 'vitest'
 import type { KeysLogJson } from '../../../src/features/keys/log/text.ts'
 import { labHost, labReset } from '../../lab/lab.ts'
 import { members, settingsFor } from '../clients/programs.ts'
-import { askApiserver, canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'
+import { canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf } from '../support/run-events.ts'
 import { restoredBy } from './client.ts'
+import { ask, startWriter } from './kubernetes.ts'
 
-const [shop, other] = ['/api/v1/namespaces/shop/configmaps', '/api/v1/namespaces/default/configmaps']
-const ask = askApiserver.bind(undefined, 'node4')
+const shop = '/api/v1/namespaces/shop/configmaps'
 
 test.runIf(canGetApiserver)(
   '1,000 deleted ConfigMaps come back while a writer sees no failure',
@@ -29,7 +28,7 @@ test.runIf(canGetApiserver)(
     const before = await configMaps()
     expect(before).toHaveLength(1000)
 
-    const writer = startWriter()
+    const writer = startWriter(20)
     onTestFinished(async () => void (await writer.stop()))
     await pLimit(4).map(before, ({ name }) => ask('DELETE', `${shop}/${name}`))
     await expect.poll(configMaps, { timeout: 30_000 }).toEqual([])
@@ -60,20 +59,4 @@ async function configMaps(): Promise<{ name: string; uid: string; data: unknown 
   return items
     .map(({ metadata: { name, uid }, data }) => ({ name, uid, data }))
     .toSorted((a, b) => a.name.localeCompare(b.name))
-}
-
-function startWriter(): { stop(): Promise<number[]> } {
-  const statuses: number[] = []
-  let isOver = false
-  const writing = (async () => {
-    for (; !isOver; await sleep(20))
-      statuses.push((await ask('POST', other, { metadata: { name: `writer-${statuses.length}` } })).status)
-    return statuses
-  })()
-  return {
-    stop() {
-      isOver = true
-      return writing
-    },
-  }
 }

@@ -166,6 +166,34 @@ test('after a compaction, the keys come from a backup and the journal', async ()
   ])
 })
 
+test('a gap of the journal is named, and a namespace that was deleted in it comes from the last backup', async () => {
+  await put('/registry/namespaces/shop', '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"shop"}}')
+  await expectSaved('node1')
+  await saveJournal()
+  const first = await put('/gap/a', 'lost')
+  const at = (await timeAfterMarks()).toISOString()
+  await deleteKeys(kv, '/gap/')
+  await deleteKeys(kv, '/registry/')
+  await put('/after', 'the gap')
+  await compact()
+  await expectSaved('node1')
+  await saveJournal()
+  const restore = (...args: string[]): Promise<Run> => site.run(['keys restore', ...args, '--yes'])
+  expect(problemsOf(await restore('/gap/', '--at', at))).toMatchObject([
+    {
+      code: 'key-not-found',
+      exitCode: 1,
+      next: [expect.stringContaining(`gap from revision ${first}`), expect.any(String)],
+    },
+  ])
+  const [existing, namespace] = [await restore('/site/', '--at', at), await restore('--namespace', 'shop')]
+  expect([existing.code, warningCodes(existing)]).toEqual([0, expect.arrayContaining(['journal-gap'])])
+  expect([restoredBy(namespace).written, warningCodes(namespace)]).toEqual([
+    1,
+    expect.arrayContaining(['namespace-from-backup']),
+  ])
+})
+
 test(
   'after a restore of the cluster, a moment is found in the cluster that served then',
   { timeout: 400_000 },

@@ -15,18 +15,42 @@ const version = '1.34.3'
 
 /** Starts kube-apiserver on a lab host, as the unit kube-apiserver. `flags`: the output of `endpoints --for kube-apiserver`, and others. */
 export async function startApiserver(host: NodeName, flags: string): Promise<void> {
-  const { address, container } = labHost(host)
-  const place = join(cache, 'kubernetes-server', version)
-  const program = join(place, 'bin/kube-apiserver')
-  const create = ['create', '-y', '--no-deps', '-p', place, '-c', 'conda-forge', `kubernetes-server=${version}`]
-  if (!existsSync(program)) await mustRun('micromamba', create, { timeoutMs: 600_000 })
-  await mustRun('docker', ['cp', program, `${container}:/usr/local/bin/`])
+  const { address } = labHost(host)
+  await install(host, 'kube-apiserver')
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const script = `cat >/run/sa.key; echo test,test,1,system:masters >/run/tokens
     systemd-run --unit kube-apiserver -p TimeoutStopSec=10 kube-apiserver ${flags.replaceAll('\n', ' ')} \\
       --advertise-address ${address} --token-auth-file /run/tokens --service-account-issuer lab \\
       --service-account-key-file /run/sa.key --service-account-signing-key-file /run/sa.key`
   await hostOutput(host, script, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString())
+}
+
+/** Starts kube-controller-manager beside a kube-apiserver that is ready. */
+export async function startControllers(host: NodeName): Promise<void> {
+  await install(host, 'kube-controller-manager')
+  const ca = '/var/run/kubernetes/apiserver.crt'
+  const config = {
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [
+      { name: 'lab', cluster: { server: `https://${labHost(host).address}:6443`, 'certificate-authority': ca } },
+    ],
+    users: [{ name: 'lab', user: { token: 'test' } }],
+    contexts: [{ name: 'lab', context: { cluster: 'lab', user: 'lab' } }],
+    'current-context': 'lab',
+  }
+  const script = `cat >/run/kubeconfig
+    systemd-run --unit kube-controller-manager kube-controller-manager --kubeconfig /run/kubeconfig --leader-elect=false \\
+      --secure-port 0 --service-account-private-key-file /run/sa.key --root-ca-file ${ca}`
+  await hostOutput(host, script, JSON.stringify(config))
+}
+
+async function install(host: NodeName, name: string): Promise<void> {
+  const place = join(cache, 'kubernetes-server', version)
+  const program = join(place, 'bin', name)
+  const create = ['create', '-y', '--no-deps', '-p', place, '-c', 'conda-forge', `kubernetes-server=${version}`]
+  if (!existsSync(program)) await mustRun('micromamba', create, { timeoutMs: 600_000 })
+  await mustRun('docker', ['cp', program, `${labHost(host).container}:/usr/local/bin/`])
 }
 
 /** Calls its API as an administrator. The status is 0 if it does not answer, as during its start. */
@@ -37,7 +61,7 @@ export function askApiserver(
   body?: object,
 ): Promise<{ status: number; text: string }> {
   const headers = { authorization: 'Bearer test', 'content-type': 'application/json' }
-  const options = { method, headers, rejectUnauthorized: false, signal: AbortSignal.timeout(10_000) }
+  const options = { method, headers, rejectUnauthorized: false, signal: AbortSignal.timeout(30_000) }
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve({ status: 0, text: error.message })
     request(`https://${labHost(host).address}:6443${path}`, options, (answer) => {

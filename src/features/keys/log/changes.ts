@@ -9,6 +9,8 @@ export interface Change {
   count: number
   /** The beginning that all its keys have, in Latin-1. For one key, the key itself. */
   common: string
+  /** It marks a namespace of Kubernetes for deletion. */
+  isMark?: true
 }
 
 /** From this number of keys on, a change is large. */

@@ -7,15 +7,16 @@ import { withSession } from '../../../session/session.ts'
 import { colorsOf } from '../../../ui/colors.ts'
 import { eraOf, markAt, timeUnknown, type Search } from '../../past/api.ts'
 import { keyText } from '../key-text.ts'
-import { kubernetesObject } from '../kubernetes.ts'
+import { kubernetesObject } from '../kubernetes/label.ts'
+import { deletionsIn, namespaceEvents, type NamespaceEvent } from '../kubernetes/deletions.ts'
+import { keyAt, placeOf } from '../kubernetes/layout.ts'
 import { withMember } from '../member.ts'
-import { limitOf, selectionOf, type Selection } from '../selection.ts'
+import { limitOf, selectionOf, type Selection, type SelectionOptions } from '../selection.ts'
 import { changesIn, largeKeys, mostTelling, withBursts, type Change } from './changes.ts'
 import { readLog, usualRevisions } from './read.ts'
 import { logText, type ChangeJson, type KeysLogJson } from './text.ts'
 
-export interface LogOptions extends CommonOptions {
-  exact?: true
+export interface LogOptions extends CommonOptions, SelectionOptions {
   since?: string
   limit?: string
 }
@@ -40,18 +41,48 @@ async function logOf(search: LogSearch, since: Moment | undefined, limit: number
   const timeline = await member.timeline()
   // Revision 1 is the empty cluster.
   const [from, to] = [Math.max(2, await firstRevision(search, since)), member.revision]
-  const changes: Change[] = []
+  const [changes, ofNamespaces]: [Change[], NamespaceEvent[]] = [[], []]
   const missing = await readLog(search, { from, to }, (events) => {
     for (const change of changesIn(events.filter(({ key }) => isInSet(search, key)))) changes.push(change)
+    for (const event of namespaceEvents(events)) ofNamespaces.push(event)
   })
   if (missing.length > 0 && timeline.present.journal.notAsked.length > 0)
     session.emit({ type: 'warning', message: `the journal may have the compacted revisions${timeline.doubt}` })
-  const all = withBursts(changes, prefix.length)
-  const shown = mostTelling(all, limit)
+  const deletions = deletionMarks(search, ofNamespaces, changes)
+  const marking = new Set(deletions.map((mark) => mark.from))
+  const all = withBursts(
+    changes.filter((change) => change.count > 1 || !marking.has(change.from)),
+    prefix.length,
+  )
+  const telling = mostTelling(all, limit)
+  const shown = [...deletions, ...telling].toSorted((a, b) => a.from - b.from)
   const marks = await timeline.marks({ from: shown[0]?.from ?? to, to })
-  const listed = shown.map((change) => changeJson(change, marks))
+  const listed = shown.map((change) => changeJson(change, marks, search.root))
   const restores = timeline.jumps.filter((jump) => jump.to >= from).toReversed()
-  return { v: 1, type: 'keys-log', from, to, missing, restores, changes: listed, notListed: all.length - shown.length }
+  return {
+    v: 1,
+    type: 'keys-log',
+    from,
+    to,
+    missing,
+    restores,
+    changes: listed,
+    notListed: all.length - telling.length,
+  }
+}
+
+/** The marks of the namespaces that are selected, or in which a selected key was deleted after the mark. */
+function deletionMarks(selection: Selection, events: readonly NamespaceEvent[], changes: readonly Change[]): Change[] {
+  const deletions = changes.filter(({ kind }) => kind === 'deleted')
+  const lastDeletions = new Map(
+    deletions.map(({ common, to }) => [placeOf(selection.root, Buffer.from(common, 'latin1'))?.namespace, to]),
+  )
+  return deletionsIn(events).flatMap(({ root, namespace, revision, state }): Change[] => {
+    const key = keyAt(root, `namespaces/${namespace}`)
+    const isCause = root === selection.root && (lastDeletions.get(namespace) ?? 0) > revision
+    if (state !== 'marked' || !(isCause || isInSet(selection, key))) return []
+    return [{ kind: 'changed', from: revision, to: revision, count: 1, common: key.toString('latin1'), isMark: true }]
+  })
 }
 
 async function firstRevision({ session, member, args }: LogSearch, since: Moment | undefined): Promise<number> {
@@ -74,7 +105,11 @@ function sinceOf(text: string | undefined): Moment | undefined {
   return pastTime(text, '--since', Date.now())
 }
 
-export function changeJson({ kind, from, to, count, common }: Change, marks: readonly TimeMark[]): ChangeJson {
+export function changeJson(
+  { kind, from, to, count, common, isMark }: Change,
+  marks: readonly TimeMark[],
+  root?: string,
+): ChangeJson {
   const key = Buffer.from(common, 'latin1')
   return {
     change: kind,
@@ -83,8 +118,9 @@ export function changeJson({ kind, from, to, count, common }: Change, marks: rea
     revisionBefore: from - 1,
     count,
     isLarge: count >= largeKeys,
+    isDeletionMark: isMark === true,
     key: keyText(key),
-    kubernetes: (count === 1 && kubernetesObject(key)) || null,
+    kubernetes: (count === 1 && kubernetesObject(key, undefined, root)) || null,
     ...timesAround(marks, from, to),
   }
 }

@@ -6,7 +6,9 @@ import { countText } from '../../../ui/units.ts'
 import type { Span } from '../../journal/api.ts'
 import { farRevisions, type Jump } from '../../past/api.ts'
 import type { ChangeKind } from '../compare.ts'
-import { labelOf, type KubernetesObject } from '../kubernetes.ts'
+import { keyFromText } from '../key-text.ts'
+import { placeOf, rootArguments } from '../kubernetes/layout.ts'
+import { labelOf, type KubernetesObject } from '../kubernetes/label.ts'
 import { keysText } from '../selection.ts'
 
 /** The output of `keys log --json`. `from` and `to` are the revisions that were searched. */
@@ -29,6 +31,8 @@ export interface ChangeJson extends Span {
   revisionBefore: number
   count: number
   isLarge: boolean
+  /** It begins the deletion of a namespace of Kubernetes. `--limit` never hides it. */
+  isDeletionMark: boolean
   /** The key, or the beginning that all keys have. Bytes that are not printable are written as `\xHH`. */
   key: string
   kubernetes: KubernetesObject | null
@@ -40,13 +44,6 @@ export interface ChangeJson extends Span {
 /** `args` select the same keys. */
 export function logText(log: KeysLogJson, args: Suggestion, colors: Colors): string {
   const { from, to, missing, restores, changes, notListed } = log
-  const large = changes.filter(({ isLarge }) => isLarge)
-  const worst = large
-    .filter(({ change }) => change === 'deleted')
-    .toSorted((a, b) => a.count - b.count)
-    .at(-1)
-  const hint = worst ?? changes.at(-1)
-  const subject = worst === undefined ? 'the last change' : `the deletion of ${keysText(worst.count)}`
   const lines = [
     changes.length === 0 ? 'no change of these keys was found' : `${tableOf(changes, colors)}\n`,
     from <= to && `searched the revisions ${from} to ${to}`,
@@ -58,10 +55,46 @@ export function logText(log: KeysLogJson, args: Suggestion, colors: Colors): str
     }),
     from > 2 && missing[0]?.from !== from && 'for earlier changes, add --since with a time or a revision',
     notListed > 0 && `${countText(notListed, 'more change')} not listed (--limit)`,
-    hint !== undefined && `to compare with the state before ${subject}:`,
-    hint !== undefined && `  ${suggest`keys diff ${args} --revision ${hint.revisionBefore}`}`,
+    ...hints(changes, args),
   ]
   return lines.filter((line) => line !== false).join('\n')
+}
+
+/** Points before the largest deletion, and before the last deletion of a namespace. Never into the middle of that. */
+function hints(changes: readonly ChangeJson[], args: Suggestion): string[] {
+  const marks = changes.filter(({ isDeletionMark }) => isDeletionMark)
+  const worst = changes
+    .filter(({ isLarge, change }) => isLarge && change === 'deleted')
+    .toSorted((a, b) => a.count - b.count)
+    .at(-1)
+  const cause =
+    worst &&
+    marks.findLast((mark) => {
+      const { root, namespace } = markedBy(mark)
+      // The keys of a burst may be of several namespaces, and then their common beginning names none.
+      const place = placeOf(root, keyFromText(`${worst.key}-`))
+      return mark.from < worst.to && place !== undefined && (place.namespace ?? namespace) === namespace
+    })
+  const chosen = new Set([cause ?? worst, marks.at(-1) ?? worst ?? changes.at(-1)])
+  return [...chosen].flatMap((hint) => {
+    if (hint === undefined) return []
+    const compare = (subject: string): string[] => [
+      `to compare with the state before ${subject}:`,
+      `  ${suggest`keys diff ${args} --revision ${hint.revisionBefore}`}`,
+    ]
+    if (!hint.isDeletionMark)
+      return compare(hint === worst ? `the deletion of ${keysText(hint.count)}` : 'the last change')
+    const { root, namespace } = markedBy(hint)
+    const restore = suggest`keys restore --namespace ${namespace} ${rootArguments(root)} --revision ${hint.revisionBefore}`
+    return [...compare(`the deletion of the namespace ${namespace}`), 'to bring it back:', `  ${restore}`]
+  })
+}
+
+function markedBy({ key }: ChangeJson): { root: string; namespace: string } {
+  const [root = '', namespace = ''] = keyFromText(key)
+    .toString('latin1')
+    .split(/namespaces\/(?=[^/]+$)/)
+  return { root, namespace }
 }
 
 function jumpText({ from, to, earlierClusterId }: Jump): string {
@@ -73,12 +106,14 @@ function jumpText({ from, to, earlierClusterId }: Jump): string {
 function tableOf(changes: readonly ChangeJson[], colors: Colors): string {
   const hasTimes = changes.some(({ after, before }) => (after ?? before) !== null)
   const rows = changes.map((each): Cell[] => {
-    const { change, from, to, revisionBefore, count, isLarge, key, kubernetes } = each
-    const text = `${change} ${keysText(count)}`
+    const { change, from, to, revisionBefore, count, isLarge, isDeletionMark, key, kubernetes } = each
+    const text = isDeletionMark ? 'marked for deletion' : `${change} ${keysText(count)}`
     return [
       from === to ? String(from) : `${from}–${to}`,
       ...(hasTimes ? [timesText(each) ?? 'unknown'] : []),
-      isLarge ? { text: `${text} !`, style: change === 'deleted' ? colors.red : colors.bold } : text,
+      isLarge || isDeletionMark
+        ? { text: `${text} !`, style: change === 'deleted' || isDeletionMark ? colors.red : colors.bold }
+        : text,
       String(revisionBefore),
       count === 1 ? labelOf(key, kubernetes) : `${key}…`,
     ]

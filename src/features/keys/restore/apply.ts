@@ -1,37 +1,43 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
 import { DeployError, exitCode, type ExitCode } from '../../../base/errors.ts'
-import { suggest } from '../../../base/suggest.ts'
+import { storedSuggestion, suggest } from '../../../base/suggest.ts'
+import { task } from '../../../engine/task.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'
+import { countText } from '../../../ui/units.ts'
 import { keyText } from '../key-text.ts'
 import type { Member } from '../member.ts'
-import { keysText } from '../selection.ts'
+import { firstOf, keysText, type Selection } from '../selection.ts'
 import { limitsOf } from './checks.ts'
+import { findDeletedAgain } from './deleted-again.ts'
+import type { Omissions } from './left-out.ts'
 import type { Plan } from './plan.ts'
 import { undoCommand } from './request.ts'
-import type { LeftOut } from './steps.ts'
 import { writeSteps, type Written } from './write.ts'
 
 /** The result among the events of `keys restore --json`. */
-export interface KeysRestoredJson {
+export interface KeysRestoredJson extends Omissions {
   v: 1
   type: 'keys-restored'
   /** Also counts the writes of interrupted runs. */
   written: number
   /** The keys that other clients have written meanwhile. Bytes that are not printable are written as `\xHH`. */
   conflicts: string[]
-  leftOut: LeftOut
+  /** The keys that a client has deleted within seconds after they were written. */
+  deletedAgain: string[]
   /** The argument of `--undo`. Null if there was nothing to write. */
   undoFile: string | null
 }
 
 /** Writes a plan that the user has confirmed. */
 export async function applyPlan(
-  session: Session,
-  member: Member,
+  run: Selection & { session: Session; member: Member },
   plan: Plan,
   options: CommonOptions,
 ): Promise<ExitCode> {
-  const { file, leftOut } = plan
+  const { session, member } = run
+  const { file, remarks } = plan
   const undo = undoCommand(file)
   session.emit({
     type: 'note',
@@ -39,35 +45,78 @@ export async function applyPlan(
     lines: [`  ${undo}`],
   })
   const ways = ['run the same command again to resume', `or undo what is written so far: ${undo}`]
-  const { written, conflicts, tooLarge } = await asChange(session, member, plan).catch((error: unknown) => {
+  const withWays = (error: unknown): never => {
     if (!(error instanceof DeployError) || error.exitCode === exitCode.interrupted) throw error
     const { code, message, host, tried, answered, next } = error
     throw new DeployError({ code, message, host, tried, answered, next: [...next, ...ways], cause: error })
-  })
+  }
+  const { written, conflicts, tooLarge } = await asChange(session, member, plan).catch(withWays)
   session.emit({ type: 'note', message: `${keysText(written)} written`, ...(written > 0 && { stateChanged: true }) })
   if (tooLarge.length > 0)
     throw new DeployError({
+      code: 'value-too-large',
       message: `etcd rejects ${keysText(tooLarge.length)} as too large; ${keysText(written)} written`,
       answered: listed(tooLarge).join('\n'),
       next: [`raise the setting max-request-bytes, then: ${suggest`up`}`, ...ways],
     })
+  const deleted = await task(session.emit, { id: 'verify', what: 'check that the keys stay' }, () =>
+    findDeletedAgain(member.kv, run, file, () =>
+      sleep(settleMs, undefined, { signal: session.signal }).catch(() => session.signal.throwIfAborted()),
+    ),
+  ).catch(withWays)
   await file.finish()
+  if (deleted.length > 0)
+    session.emit({
+      type: 'warning',
+      code: 'keys-deleted-again',
+      message: `a client has deleted ${keysText(deleted.length)} again: ${listed(deleted).join(', ')}`,
+      next: [
+        remarks.pauses === undefined
+          ? 'stop the client that deletes them'
+          : 'Kubernetes deletes objects whose owner is missing: restore that first, for example with --namespace',
+        `then repeat the restore: ${suggest`${storedSuggestion(file.header.command)}`}`,
+      ],
+    })
   if (conflicts.length > 0) {
     const message = `other clients have written ${keysText(conflicts.length)} meanwhile, and their writes stay:`
     session.emit({ type: 'note', message, lines: listed(conflicts).map((line) => `  ${line}`) })
   }
-  answerRestored(session, options, { written, conflicts: conflicts.map(keyText), leftOut, undoFile: file.path })
-  return conflicts.length === 0 ? exitCode.done : exitCode.differs
+  const result = { written, conflicts: conflicts.map(keyText), deletedAgain: deleted.map(keyText), undoFile: file.path }
+  return reportResult(session, plan, options, result)
 }
 
-export function answerRestored(
+/** Returns the exit code: 4 if a key that the user wants back is not as it was. */
+export function reportResult(
   session: Session,
+  { file, remarks: { leftOut, leftOutKeys } }: Plan,
   options: CommonOptions,
-  result: Omit<KeysRestoredJson, 'v' | 'type'>,
-): void {
-  const json: KeysRestoredJson = { v: 1, type: 'keys-restored', ...result }
+  result: Omit<KeysRestoredJson, 'v' | 'type' | keyof Omissions>,
+): ExitCode {
+  const again = storedSuggestion(file.header.command)
+  if (leftOut.undecryptable > 0)
+    session.emit({
+      type: 'warning',
+      code: 'keys-undecryptable',
+      message: `left out: ${keysText(leftOut.undecryptable)} that kube-apiserver may be unable to decrypt`,
+      next: [
+        `if each kube-apiserver has the provider and key of that time: ${suggest`${again} --allow-undecryptable`}`,
+      ],
+    })
+  if (leftOut.taken > 0)
+    session.emit({
+      type: 'warning',
+      code: 'service-address-taken',
+      message: `left out: ${countText(leftOut.taken, 'Service')} whose address or port is taken`,
+      next: [`create each again from its manifest, or delete the other Service and run: ${suggest`${again}`}`],
+    })
+  const json: KeysRestoredJson = { v: 1, type: 'keys-restored', ...result, leftOut, leftOutKeys }
   if (options.json === true) session.answer(`${JSON.stringify(json)}\n`)
+  const missing = result.conflicts.length + result.deletedAgain.length + leftOut.undecryptable + leftOut.taken
+  return missing === 0 ? exitCode.done : exitCode.differs
 }
+
+/** The time that clients get to react to the restored keys. */
+const settleMs = 3000
 
 /** Reports the writes like a change of a host. */
 async function asChange({ emit, signal }: Session, member: Member, { file, preview }: Plan): Promise<Written> {
@@ -94,5 +143,5 @@ async function asChange({ emit, signal }: Session, member: Member, { file, previ
 }
 
 function listed(keys: readonly Buffer[]): string[] {
-  return [...keys.slice(0, 10).map(keyText), ...(keys.length > 10 ? [`and ${keys.length - 10} more`] : [])]
+  return firstOf(keys.slice(0, 10).map(keyText), 10, keys.length)
 }

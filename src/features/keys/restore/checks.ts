@@ -61,17 +61,15 @@ export function checkRoom(
 }
 
 /** What the user must know before the answer. */
-export function cautions(preview: Preview, limits: Limits): string[] {
-  const { count, requestBytes, largestRequestBytes, hasKubernetes, beingDeleted } = preview
+export function cautions(preview: Preview, limits: Limits, hasPauses: boolean): string[] {
+  const { count, requestBytes, largestRequestBytes, mayLackOwners } = preview
   const isOneTransaction = count === 1 || (count <= limits.operations && requestBytes <= batchBytesOf(limits))
   return [
-    !isOneTransaction &&
+    (hasPauses || !isOneTransaction) &&
       'the restore is not atomic: it needs several transactions, so clients see the keys change one batch after the other',
     largestRequestBytes > limits.requestBytes &&
-      `etcd may reject the largest keys, because max-request-bytes is ${bytesText(limits.requestBytes)}; the others are written anyway`,
-    hasKubernetes &&
+      `the largest keys may not fit into a transaction, as max-request-bytes is ${bytesText(limits.requestBytes)}: those are written alone, if etcd accepts them`,
+    mayLackOwners &&
       'the controllers of Kubernetes act on restored objects at once, and delete those whose owner is missing: see docs/undo.md',
-    beingDeleted > 0 &&
-      `at this moment, the deletion of ${beingDeleted} of the objects had begun, and Kubernetes will finish it: choose an earlier moment`,
   ].filter((line) => line !== false)
 }

@@ -8,13 +8,14 @@ import { notConfirmed } from '../../../session/confirm.ts'
 import { toExitCode } from '../../../session/print-error.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
+import { refuseTerminating } from '../kubernetes/namespace.ts'
 import { withMember, type Member } from '../member.ts'
 import { keysText } from '../selection.ts'
 import { withSpools, type NewSpool } from '../../past/api.ts'
-import { answerRestored, applyPlan } from './apply.ts'
+import { applyPlan, reportResult } from './apply.ts'
 import { cautions, checkRoom, limitsOf } from './checks.ts'
 import { begunText, newPlan, resumedPlan, type Plan } from './plan.ts'
-import { leftOutLines } from './preview.ts'
+import { leftOutLines } from './left-out.ts'
 import { requestOf, resumes, undoCommand, type Request, type RestoreOptions } from './request.ts'
 import { UndoFile } from './undo-file.ts'
 
@@ -42,10 +43,12 @@ interface Run {
 }
 
 async function restore(run: Run, request: Request): Promise<ExitCode> {
-  const { session, member, options } = run
+  const { session, options } = run
   const { target } = request
+  const search = { ...run, ...request }
+  if (request.namespace !== undefined && target.kind !== 'undo') await refuseTerminating(search, request.namespace)
   const interrupted = await interruptedRun(run, request)
-  const plan = await (interrupted ? resumedPlan(interrupted) : newPlan({ ...run, ...request }, request, options))
+  const plan = await (interrupted ? resumedPlan(interrupted, request) : newPlan(search, request, options))
   let isKept = plan.isResumed
   const keep = async (): Promise<void> => {
     if (!isKept) await plan.file.begin()
@@ -58,14 +61,12 @@ async function restore(run: Run, request: Request): Promise<ExitCode> {
     return await withLocks(session, async (locked) => {
       // A restore that is undone must not be resumed.
       if (target.kind === 'undo') await target.file.finish()
-      if (!hasWrites) {
-        answerRestored(session, options, { written: 0, conflicts: [], leftOut: plan.leftOut, undoFile: null })
-        return exitCode.done
-      }
+      if (!hasWrites)
+        return reportResult(session, plan, options, { written: 0, conflicts: [], deletedAgain: [], undoFile: null })
       await keep()
       // The writes run no script on a host, which is what the history notices by itself.
       locked.fence.log?.onChange()
-      return applyPlan(locked, member, plan, options)
+      return applyPlan({ ...search, session: locked }, plan, options)
     })
   } catch (error) {
     if (isKept && error instanceof AnotherRun)
@@ -96,17 +97,19 @@ async function interruptedRun({ session, member }: Run, request: Request): Promi
 
 /** Shows the plan, checks it and asks. Returns false if there is nothing to do. */
 async function confirmed({ session, member }: Run, plan: Plan): Promise<boolean> {
-  const { file, preview, leftOut, isResumed, historyRevision } = plan
+  const { file, preview, remarks, isResumed, historyRevision } = plan
   const { emit, cluster } = session
   const { origin } = file.header
-  const lines = [...preview.lines(), ...leftOutLines(leftOut)]
+  const lines = [...preview.lines(), ...leftOutLines(remarks), ...remarks.cautions.map((line) => `  ! ${line}`)]
   if (preview.count === 0) {
     if (!isResumed) emit({ type: 'note', message: `nothing to write, compared with ${origin}`, lines })
     return isResumed
   }
   if (isResumed) lines.push(`  to give it up instead: ${suggest`keys restore --abort`}`)
   const heading = isResumed ? `resume the restore of ${begunText(file)}, to ${origin}` : `restore to ${origin}`
-  const warnings = cautions(preview, limitsOf(member.observed)).map((line) => `  ! ${line}`)
+  const warnings = cautions(preview, limitsOf(member.observed), Boolean(remarks.pauses?.length)).map(
+    (line) => `  ! ${line}`,
+  )
   emit({ type: 'note', message: `${heading}:`, lines: [...lines, ...warnings] })
   const operation = unfinishedOperation(member.observed, await session.state.record.read())
   // Other operations keep the data, and a deleted key cannot wait for a rotation that rests for months.

@@ -1,13 +1,15 @@
 import { keyText } from '../key-text.ts'
-import { isBeingDeleted, kubernetesObject, labelOf } from '../kubernetes.ts'
-import { keysText } from '../selection.ts'
-import { requestBytes, type LeftOut, type Step } from './steps.ts'
+import { kubernetesObject, labelOf } from '../kubernetes/label.ts'
+import { firstOf, keysText, type Selection } from '../selection.ts'
+import { requestBytes, type Step } from './steps.ts'
 
 type Action = 'bring back' | 'reset' | 'delete'
 
 interface Tally {
   count: number
   first: string[]
+  /** The numbers of Kubernetes' objects. */
+  kinds: Map<string, number>
   /** An example and the number of keys for each directory, so that the examples show all that a prefix covers. */
   directories: Map<string, { example: string; count: number }>
 }
@@ -22,9 +24,14 @@ export class Preview {
   growthBytes = 0
   requestBytes = 0
   largestRequestBytes = 0
-  hasKubernetes = false
-  beingDeleted = 0
+  /** True if it has objects of Kubernetes whose owners were not examined. */
+  mayLackOwners = false
+  readonly #selection: Selection
   readonly #tallies = new Map<Action, Tally>()
+
+  constructor(selection: Selection) {
+    this.#selection = selection
+  }
 
   add(step: Step): void {
     const { key, before, after } = step
@@ -33,16 +40,18 @@ export class Preview {
     this.growthBytes += 1.5 * (key.length + (after?.length ?? 0) + 64)
     this.requestBytes += requestBytes(step)
     this.largestRequestBytes = Math.max(this.largestRequestBytes, requestBytes(step))
-    if (after !== undefined && isBeingDeleted(after)) this.beingDeleted++
+    const object = kubernetesObject(key, after ?? before, this.#selection.root)
+    const label = (): string => labelOf(keyText(key), object)
+    this.mayLackOwners ||= object !== undefined && this.#selection.namespace === undefined
     const action = before === undefined ? 'bring back' : after === undefined ? 'delete' : 'reset'
-    const tally: Tally = this.#tallies.get(action) ?? { count: 0, first: [], directories: new Map() }
+    const tally: Tally = this.#tallies.get(action) ?? { count: 0, first: [], kinds: new Map(), directories: new Map() }
     this.#tallies.set(action, tally)
-    if (tally.count++ < examples) tally.first.push(this.#label(step))
+    if (object !== undefined) tally.kinds.set(object.kind, (tally.kinds.get(object.kind) ?? 0) + 1)
+    if (tally.count++ < examples) tally.first.push(label())
     const name = key.toString('latin1', 0, key.lastIndexOf('/') + 1)
     const directory = tally.directories.get(name)
     if (directory !== undefined) directory.count++
-    else if (tally.directories.size < mostDirectories)
-      tally.directories.set(name, { example: this.#label(step), count: 1 })
+    else if (tally.directories.size < mostDirectories) tally.directories.set(name, { example: label(), count: 1 })
   }
 
   async *counting(steps: AsyncIterable<Step>): AsyncGenerator<Step> {
@@ -55,25 +64,19 @@ export class Preview {
   lines(): string[] {
     return (['bring back', 'reset', 'delete'] as const).flatMap((action) => {
       const tally = this.#tallies.get(action)
-      return tally === undefined ? [] : [`  ${action} ${keysText(tally.count)}:`, ...exampleLines(tally)]
+      if (tally === undefined) return []
+      const hasKinds = tally.count > examples && this.#selection.namespace !== undefined
+      return [`  ${action} ${keysText(tally.count)}:`, ...kindLines(tally), ...(hasKinds ? [] : exampleLines(tally))]
     })
-  }
-
-  #label({ key, before, after }: Step): string {
-    const object = kubernetesObject(key, after ?? before)
-    this.hasKubernetes ||= object !== undefined
-    return labelOf(keyText(key), object)
   }
 }
 
-export function leftOutLines({ leased, changed, created, rewritten }: LeftOut): string[] {
-  const reasons: [number, string][] = [
-    [changed, 'changed since then; --overwrite resets such keys'],
-    [created, 'created since then; --prune deletes such keys'],
-    [leased, 'with a lease, then or now; such keys belong to the client that renews the lease'],
-    [rewritten, 'written again after that restore'],
-  ]
-  return reasons.flatMap(([count, reason]) => (count === 0 ? [] : [`  leave out ${keysText(count)} ${reason}`]))
+function kindLines({ kinds }: Tally): string[] {
+  const counts = [...kinds]
+    .toSorted(([, a], [, b]) => b - a)
+    .map(([kind, count]) => `${count.toLocaleString('en-US')} ${kind}`)
+  const rows = Map.groupBy(firstOf(counts, 100), (_, index) => Math.floor(index / 4))
+  return [...rows.values()].map((row) => `    ${row.join(', ')}`)
 }
 
 function exampleLines({ count, first, directories }: Tally): string[] {

@@ -3,12 +3,12 @@ import { resolve } from 'node:path'
 import { usageError } from '../../../base/errors.ts'
 import { suggest, suggestAsIs } from '../../../base/suggest.ts'
 import type { CommonOptions } from '../../../session/options.ts'
-import { isFile, neededMoment, type MomentOptions, type Wanted } from '../../past/api.ts'
-import { selectionOf, type Selection } from '../selection.ts'
+import { isFile, type MomentOptions } from '../../past/api.ts'
+import { selectionOf, targetOf, type Selection, type SelectionOptions, type Target } from '../selection.ts'
 import { UndoFile, type Header } from './undo-file.ts'
 
-export interface RestoreOptions extends CommonOptions, MomentOptions {
-  exact?: true
+export interface RestoreOptions extends CommonOptions, MomentOptions, SelectionOptions {
+  allowUndecryptable?: true
   all?: true
   overwrite?: true
   prune?: true
@@ -21,20 +21,30 @@ export interface Request extends Selection {
   command: string
   /** The same with `--at` as it was typed, which may mean another time in a later run. */
   typed: string
-  target: Wanted | { kind: 'undo'; file: UndoFile }
+  target: Target | { kind: 'undo'; file: UndoFile }
 }
 
 export async function requestOf(text: string, options: RestoreOptions): Promise<Request> {
+  const consent = options.allowUndecryptable === true && '--allow-undecryptable'
   if (options.undo !== undefined) {
     if (text !== '') throw usageError('--undo takes no prefix: its file names the keys')
     const file = await UndoFile.read(options.undo)
-    const command = suggestAsIs`keys restore --undo ${file.path}`
-    return { ...selectionOf(file.header.prefix, file.header), command, typed: command, target: { kind: 'undo', file } }
+    const command = suggestAsIs`keys restore --undo ${file.path} ${consent}`
+    return {
+      ...selectionOf(file.header.namespace === undefined ? file.header.prefix : '', file.header),
+      command,
+      typed: command,
+      target: { kind: 'undo', file },
+    }
   }
   // An empty variable in a script must not select the whole cluster.
-  if ((text === '') !== (options.all === true))
-    throw usageError('name a prefix, or give --all for all keys of the cluster')
-  const [selection, target] = [selectionOf(text, options), neededMoment(options)]
+  if (options.namespace === undefined && (text === '') !== (options.all === true))
+    throw usageError(
+      'name a prefix, or give --all for all keys of the cluster',
+      'for Kubernetes, there is also --namespace NAME',
+    )
+  const selection = selectionOf(text, options)
+  const target = targetOf(selection, options)
   const from = target.kind === 'from' && isFile(target) ? resolve(target.from) : options.from
   const commandAt = (at: string | undefined): string => {
     const values = Object.entries({ at, revision: options.revision, from })
@@ -42,7 +52,7 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
       ...values.flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value])),
       ...(['all', 'overwrite', 'prune'] as const).flatMap((flag) => (options[flag] === true ? [`--${flag}`] : [])),
     ]
-    return suggestAsIs`keys restore ${selection.args} ${words}`
+    return suggestAsIs`keys restore ${selection.args} ${words} ${consent}`
   }
   const command = commandAt(target.kind === 'time' ? new Date(target.timeMs).toISOString() : undefined)
   return { ...selection, command, typed: commandAt(options.at), target }

@@ -1,5 +1,6 @@
 import type { KeySpool } from '../../../etcd/kv/spool.ts'
 import { differences } from '../compare.ts'
+import { leaveOut, type Omissions } from './left-out.ts'
 import type { UndoFile } from './undo-file.ts'
 
 /** One write. A missing value means that the key does not exist. */
@@ -11,32 +12,16 @@ export interface Step {
   after: Buffer | undefined
 }
 
-/** The numbers of keys that differ, but get no write. */
-export interface LeftOut {
-  /** They had or have a lease. */
-  leased: number
-  /** They need `--overwrite`. */
-  changed: number
-  /** They need `--prune`. */
-  created: number
-  /** With `--undo`: they were written again after the restore. */
-  rewritten: number
-}
-
-export function nothingLeftOut(): LeftOut {
-  return { leased: 0, changed: 0, created: 0, rewritten: 0 }
-}
-
-/** The writes that lead from the present to the past. Counts the other differences in `leftOut`. */
+/** The writes that lead from the present to the past. Adds the other differences to `omissions`. */
 export async function* restoreSteps(
   { old, now }: { old: KeySpool; now: KeySpool },
   { overwrite, prune }: { overwrite?: true; prune?: true },
-  leftOut: LeftOut,
+  omissions: Omissions,
 ): AsyncGenerator<Step> {
   for await (const { kind, key, past, present, hasLease } of differences(old, now)) {
-    if (hasLease) leftOut.leased++
-    else if (kind === 'changed' && overwrite !== true) leftOut.changed++
-    else if (kind === 'created' && prune !== true) leftOut.created++
+    if (hasLease) leaveOut(omissions, 'leased', key)
+    else if (kind === 'changed' && overwrite !== true) leaveOut(omissions, 'changed', key)
+    else if (kind === 'created' && prune !== true) leaveOut(omissions, 'created', key)
     else
       yield {
         key,
@@ -48,7 +33,7 @@ export async function* restoreSteps(
 }
 
 /** The writes that reverse those of an earlier restore, for the keys that are still as it has left them. */
-export async function* undoSteps(file: UndoFile, now: KeySpool, leftOut: LeftOut): AsyncGenerator<Step> {
+export async function* undoSteps(file: UndoFile, now: KeySpool, omissions: Omissions): AsyncGenerator<Step> {
   const { sent, outcomes } = await file.progress()
   for await (const { index, key, before, after } of file.steps()) {
     const revision = outcomes.get(index)
@@ -59,7 +44,7 @@ export async function* undoSteps(file: UndoFile, now: KeySpool, leftOut: LeftOut
     const isUntouched = isSame(value, after) && present?.hasLease !== true
     if (isUntouched && (present === undefined || present.modRevision === (revision ?? present.modRevision)))
       yield { key, guard: present?.modRevision ?? 0, before: value, after: before }
-    else if (!isSame(value, before)) leftOut.rewritten++
+    else if (!isSame(value, before)) leaveOut(omissions, 'rewritten', key)
   }
 }
 

@@ -6,7 +6,8 @@ import { z } from 'zod'
 import { createFile, removePath, renamePath, syncPath } from '../../../base/durable-files.ts'
 import { usageError, type DeployError } from '../../../base/errors.ts'
 import { claimPart } from '../../../session/transfer/part-files.ts'
-import { nothingLeftOut, type LeftOut, type Step } from './steps.ts'
+import { nothingLeftOut, reasons, type Omissions } from './left-out.ts'
+import type { Step } from './steps.ts'
 
 const headerSchema = z.object({
   format: z.literal('etcd-deploy keys restore 1'),
@@ -22,10 +23,19 @@ const headerSchema = z.object({
   /** The selected keys, as on the command line. */
   prefix: z.string(),
   exact: z.boolean(),
+  namespace: z.string().optional(),
+  etcdPrefix: z.string().optional(),
 })
 
 export type Header = Omit<z.infer<typeof headerSchema>, 'format'>
 export type NumberedStep = Step & { index: number }
+
+/** What the plan has found besides its steps. */
+export interface Remarks extends Omissions {
+  cautions: string[]
+  /** Set if the steps must be written in their order. Before each of these, the clients get time to catch up. */
+  pauses?: number[] | undefined
+}
 
 export interface Progress {
   /** The steps from this one on were never sent. */
@@ -34,7 +44,7 @@ export interface Progress {
   outcomes: Map<number, number>
   /** The steps whose keys another client has given another value. */
   conflicts: Set<number>
-  leftOut: LeftOut
+  remarks: Remarks
 }
 
 /** One line of the progress. The steps in `indexes` have the outcome `revision`. */
@@ -42,7 +52,7 @@ export type Entry = { sent: number } | { revision: number; indexes: number[] } |
 
 /**
  * The plan of a restore, which resumes it even after a compaction, and undoes it. Each line is JSON: the header, the steps as
- * `[key, guard, before, after]` in base64, the number of steps, what was left out, and then the progress. A second file marks it as
+ * `[key, guard, before, after]` in base64, the number of steps, the remarks, and then the progress. A second file marks it as
  * unfinished.
  */
 export class UndoFile {
@@ -54,11 +64,11 @@ export class UndoFile {
     this.header = header
   }
 
-  /** Writes a hidden file, which `begin` or `discard` must follow. `leftOut` is read after the last step. */
-  static async write(folder: string, header: Header, steps: AsyncIterable<Step>, leftOut: LeftOut): Promise<UndoFile> {
+  /** Writes a hidden file, which `begin` or `discard` must follow. `remarks` is read after the last step. */
+  static async write(folder: string, header: Header, steps: AsyncIterable<Step>, remarks: Remarks): Promise<UndoFile> {
     const { path } = await claimPart(folder, 'keys.undo', false)
     try {
-      await writeFile(path, textOf(header, steps, leftOut), { mode: 0o600, flag: 'wx', flush: true })
+      await writeFile(path, textOf(header, steps, remarks), { mode: 0o600, flag: 'wx', flush: true })
     } catch (error) {
       await rm(path, { force: true })
       throw error
@@ -116,13 +126,19 @@ export class UndoFile {
   }
 
   async progress(): Promise<Progress> {
-    const progress: Progress = { sent: 0, outcomes: new Map(), conflicts: new Set(), leftOut: nothingLeftOut() }
+    const progress: Progress = {
+      sent: 0,
+      outcomes: new Map(),
+      conflicts: new Set(),
+      remarks: { ...nothingLeftOut(), cautions: [] },
+    }
     for await (const line of this.#lines()) {
       // A line that a crash has cut off is skipped.
       const entry = line.startsWith('{') ? entrySchema.safeParse(parsed(line)).data : undefined
       if (entry === undefined) continue
       if ('sent' in entry) progress.sent = Math.max(progress.sent, entry.sent)
-      else if ('leftOut' in entry) progress.leftOut = entry.leftOut
+      else if ('leftOut' in entry)
+        progress.remarks = { ...entry, leftOut: { ...progress.remarks.leftOut, ...entry.leftOut } }
       else if ('conflicts' in entry) for (const index of entry.conflicts) progress.conflicts.add(index)
       else for (const index of entry.indexes) progress.outcomes.set(index, entry.revision)
     }
@@ -161,13 +177,18 @@ const entrySchema = z.union([
   z.object({ sent: z.int() }),
   z.object({ revision: z.int(), indexes: z.array(z.int()) }),
   z.object({ conflicts: z.array(z.int()) }),
-  z.object({ leftOut: z.object({ leased: z.int(), changed: z.int(), created: z.int(), rewritten: z.int() }) }),
+  z.object({
+    leftOut: z.record(z.string(), z.int()),
+    leftOutKeys: z.partialRecord(z.enum(reasons), z.array(z.string())).default({}),
+    cautions: z.array(z.string()).default([]),
+    pauses: z.array(z.int()).optional(),
+  }),
 ])
 /** Two values in base64, each three times as large as the largest request that etcd recommends. */
 const longestLine = 80 * 2 ** 20
 const where = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'
 
-async function* textOf(header: Header, steps: AsyncIterable<Step>, leftOut: LeftOut): AsyncGenerator<string> {
+async function* textOf(header: Header, steps: AsyncIterable<Step>, remarks: Remarks): AsyncGenerator<string> {
   let text = `${JSON.stringify({ format: headerSchema.shape.format.value, ...header })}\n`
   let count = 0
   for await (const { key, guard, before, after } of steps) {
@@ -177,7 +198,7 @@ async function* textOf(header: Header, steps: AsyncIterable<Step>, leftOut: Left
     yield text
     text = ''
   }
-  yield `${text}{"steps":${count}}\n${JSON.stringify({ leftOut })}\n`
+  yield `${text}{"steps":${count}}\n${JSON.stringify(remarks)}\n`
 }
 
 function bytesOf(text: string | null): Buffer | undefined {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { KvClient } from '../../../etcd/kv/client.ts'
 import { failedWith } from '../../../etcd/kv/errors.ts'
 import type { TxnAnswer } from '../../../etcd/kv/messages.ts'
-import type { Transaction } from '../../../etcd/kv/model.ts'
+import type { Transaction, Write } from '../../../etcd/kv/model.ts'
 import { isSame, requestBytes } from './steps.ts'
 import type { Entry, NumberedStep, UndoFile } from './undo-file.ts'
 
@@ -13,7 +13,7 @@ export interface Limits {
 }
 
 export interface Writing {
-  kv: Pick<KvClient, 'txn'>
+  kv: Pick<KvClient, 'txn' | 'put' | 'range'>
   limits: Limits
   signal: AbortSignal
   /** Receives the number of steps that this run has finished. */
@@ -33,27 +33,31 @@ export interface Written {
 const inFlight = 4
 /** An election, or a member that is catching up, takes less. */
 const patienceMs = 60_000
+const pauseMs = 1000
 
 /** Writes the steps that have no outcome yet, in guarded transactions, and records each outcome in the file. */
 export async function writeSteps(file: UndoFile, writing: Writing): Promise<Written> {
-  const { sent, outcomes, conflicts } = await file.progress()
+  const { sent, outcomes, conflicts, remarks } = await file.progress()
+  const pauses = new Set(remarks.pauses)
   const result: Written = { written: [...outcomes.values()].filter(Boolean).length, conflicts: [], tooLarge: [] }
   if (conflicts.size > 0)
     for await (const { index, key } of file.steps())
       if (conflicts.has(index) && outcomes.get(index) === 0) result.conflicts.push(key)
-  const batches = batchesOf(file.steps(), outcomes, writing.limits)
+  const batches = batchesOf(file.steps(), outcomes, pauses, writing.limits)
   let done = 0
   await file.recording(async (record) => {
     const work = async (): Promise<void> => {
       // If one worker fails, it ends the generator for all.
       for await (const batch of batches) {
+        if (batch.some(({ index }) => pauses.has(index))) await sleep(pauseMs)
         writing.signal.throwIfAborted()
         await record({ sent: (batch.at(-1)?.index ?? 0) + 1 })
         await writeBatch({ ...writing, record, result }, batch, sent)
         writing.onProgress((done += batch.length))
       }
     }
-    const workers = await Promise.allSettled(Array.from({ length: inFlight }, work))
+    // etcd applies overlapping requests in any order.
+    const workers = await Promise.allSettled(Array.from({ length: remarks.pauses === undefined ? inFlight : 1 }, work))
     for (const worker of workers) if (worker.status === 'rejected') throw worker.reason
   })
   return result
@@ -67,13 +71,15 @@ export function batchBytesOf(limits: Limits): number {
 async function* batchesOf(
   steps: AsyncIterable<NumberedStep>,
   outcomes: ReadonlyMap<number, number>,
+  pauses: ReadonlySet<number>,
   limits: Limits,
 ): AsyncGenerator<NumberedStep[]> {
   const mostBytes = batchBytesOf(limits)
   let [batch, sizeBytes]: [NumberedStep[], number] = [[], 0]
   for await (const step of steps) {
     if (outcomes.has(step.index)) continue
-    if (batch.length >= limits.operations || (batch.length > 0 && sizeBytes + requestBytes(step) > mostBytes)) {
+    const isFull = batch.length >= limits.operations || sizeBytes + requestBytes(step) > mostBytes
+    if (batch.length > 0 && (isFull || pauses.has(step.index))) {
       yield batch
       ;[batch, sizeBytes] = [[], 0]
     }
@@ -95,7 +101,7 @@ async function writeBatch(run: Run, batch: readonly NumberedStep[], unsure: numb
   for (let steps = batch; steps.length > 0;) {
     let answer: TxnAnswer
     try {
-      answer = await kv.txn(transactionOf(steps))
+      answer = await send(kv, steps)
     } catch (error) {
       if (failedWith(error, 'too-large')) return writeHalves(run, steps, unsure)
       if (!failedWith(error, 'unavailable') || performance.now() > deadlineMs) throw error
@@ -109,6 +115,31 @@ async function writeBatch(run: Run, batch: readonly NumberedStep[], unsure: numb
       return record({ revision: answer.revision, indexes: steps.map(({ index }) => index) })
     }
     steps = await withoutConflicts(run, steps, answer, unsure)
+  }
+}
+
+/** The largest values fit only into a plain put. Their guard is checked before it, and in the history after it. */
+async function send(kv: Writing['kv'], steps: readonly NumberedStep[]): Promise<TxnAnswer> {
+  const transaction = transactionOf(steps)
+  try {
+    return await kv.txn(transaction)
+  } catch (error) {
+    const [step] = steps
+    if (!failedWith(error, 'too-large') || steps.length > 1 || step?.after === undefined) throw error
+    const { key, guard, after } = step
+    const checked = await kv.txn({ ...transaction, writes: [] })
+    if (!checked.succeeded) return checked
+    const revision = await kv.put(key, after)
+    const { kvs: found } = await kv.range({ key }, { revision: revision - 1 })
+    const [replaced] = found
+    if ((replaced?.modRevision ?? 0) === guard) return { succeeded: true, revision, found: [] }
+    // Another client has written between the check and the put, and its write must stay.
+    const write: Write = replaced === undefined ? { type: 'delete', key } : { type: 'put', ...replaced }
+    await kv.txn({ guards: [{ key, modRevision: revision }], writes: [write] }).catch((failure: unknown) => {
+      if (!failedWith(failure, 'too-large') || replaced === undefined) throw failure
+      return kv.put(key, replaced.value)
+    })
+    return { succeeded: false, revision, found }
   }
 }
 

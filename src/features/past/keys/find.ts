@@ -99,16 +99,16 @@ async function atTime(search: Search, moment: Extract<Moment, { kind: 'time' }>)
     (await fromArchive(search, era, revision)) ??
     (await fromLaterBackup(search, era, revision))
   if (exact !== undefined)
-    return { ...exact, source: { ...exact.source, knownAt: new Date(mark.timeMs).toISOString() } }
+    return { ...exact, gap: mark.gap, source: { ...exact.source, knownAt: new Date(mark.timeMs).toISOString() } }
 
   // The journal has a gap between the last backup and that mark.
   const base = era.backups.find((backup) => backup.revision < revision)
   const past = base && (await fromArchive(search, era, reachFrom(era.journal.spans, base.revision)))
   if (past === undefined) throw notKept(timeline, era, revision)
   const end = past.source.revision
-  await warnOfGap(session, era, end)
+  const gap = await warnOfGap(session, era, end)
   const { after: knownAt } = timesAround(await marksOf(era, { from: end, to: end }), end + 1)
-  return { ...past, source: { ...past.source, knownAt } }
+  return { ...past, gap, source: { ...past.source, knownAt } }
 }
 
 function notKept({ present, doubt }: Timeline, era: Era, revision: number): DeployError {

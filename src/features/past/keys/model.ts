@@ -26,6 +26,8 @@ export interface SourceJson {
 export interface Past {
   source: SourceJson
   spool: KeySpool
+  /** Describes the gap of the journal in which the wanted time lies. */
+  gap?: string | undefined
   /** The members that a snapshot lists. */
   memberIds?: string[]
 }

@@ -63,6 +63,8 @@ test.each([
   [['restore', '/a'], 'name a moment'],
   [['restore', '--undo', import.meta.filename], 'is not a valid undo file'],
   [['restore', '--undo', 'x', '--prune'], 'cannot be used with'],
+  [['diff', '/a', '--namespace', 'shop'], '--etcd-prefix'],
+  [['restore', '--all', '--namespace', 'shop'], 'cannot be used with'],
   [['diff', '--at', 'noon'], 'is not a valid time'],
   [['log', '--limit', '0'], '--limit needs a whole number'],
   [['get', ''], 'the key is empty'],

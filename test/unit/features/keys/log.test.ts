@@ -67,6 +67,24 @@ test('the text has the times of the marks around a change, and the command for t
   expect(text).toMatch(/etcd-deploy keys diff \/apisix\/ --revision 6$/)
 })
 
+test('the hint for the deletion of a namespace names the revision before its mark', async () => {
+  const mark = { kind: 'changed', from: 5, to: 5, count: 1, common: '/k/namespaces/shop', isMark: true } as const
+  const hinted = async (common: string): Promise<string[]> => {
+    const changes = [mark, { kind: 'deleted', from: 50, to: 90, count: 40, common } as const].map((each) =>
+      changeJson(each, []),
+    )
+    const text = logText(
+      { v: 1, type: 'keys-log', from: 2, to: 99, missing: [], restores: [], changes, notListed: 0 },
+      [],
+      await colorsOf('stdout'),
+    )
+    return text.match(/(?<=etcd-deploy keys ).*/g) ?? []
+  }
+  const beforeMark = ['diff --revision 4', 'restore --namespace shop --etcd-prefix /k/ --revision 4']
+  expect(await hinted('/k/secrets/shop/')).toEqual(beforeMark)
+  expect(await hinted('/k/secrets/other/')).toEqual(['diff --revision 49', ...beforeMark])
+})
+
 // prettier-ignore
 test.each<[string, { from: number; compacted: number; spans: { from: number; to: number }[] }, number[]]>([
   ['a short history', { from: 400_001, compacted: 0, spans: [] }, []],

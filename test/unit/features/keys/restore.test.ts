@@ -14,6 +14,8 @@ import type { Search } from '../../../../src/features/past/keys/find.ts'
 import { readFile } from '../../../../src/features/past/keys/snapshot.ts'
 import { newPlan, resumedPlan, type Plan } from '../../../../src/features/keys/restore/plan.ts'
 import { requestOf, type RestoreOptions } from '../../../../src/features/keys/restore/request.ts'
+import { findDeletedAgain } from '../../../../src/features/keys/restore/deleted-again.ts'
+import { selectionOf } from '../../../../src/features/keys/selection.ts'
 import { UndoFile } from '../../../../src/features/keys/restore/undo-file.ts'
 import { writeSteps, type Writing, type Written } from '../../../../src/features/keys/restore/write.ts'
 import { readPresent, withSpools } from '../../../../src/features/past/keys/spools.ts'
@@ -72,6 +74,8 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
   function losing(number: number, reason: 'unavailable' | 'disconnected'): Writing['kv'] {
     let calls = 0
     return {
+      put: kv.put.bind(kv),
+      range: kv.range.bind(kv),
       async txn(transaction) {
         const [own, answer] = [++calls, await kv.txn(transaction)]
         if (own === number) throw new KvError({ host: 'local', tried: 'write', reason, answered: 'lost' })
@@ -99,6 +103,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
         const [{ revision }, past] = [await kv.head(), await contentsOf(kv, 'any/')]
         for (const each of late) await kv.txn({ writes: [each] })
         const present = await contentsOf(kv, 'any/')
+        fc.pre(Object.keys({ ...past, ...present }).length > 0)
         const restore = await plan('any/', { revision: `${revision}`, overwrite: true, prune: true })
         await write(restore)
         expect(await contentsOf(kv, 'any/')).toEqual(past)
@@ -121,25 +126,57 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
       put('d/same', 'old'),
     ])
     const restore = await plan('d/', { revision })
-    expect(restore.leftOut).toMatchObject({ changed: 1, created: 1, leased: 2 })
-    expect((await resumedPlan(await UndoFile.read(restore.file.path))).leftOut).toEqual(restore.leftOut)
+    expect(restore.remarks.leftOutKeys.changed).toEqual(['d/changed'])
+    expect(restore.remarks.leftOut).toMatchObject({ changed: 1, created: 1, leased: 2 })
+    expect((await resumedPlan(await UndoFile.read(restore.file.path), selectionOf('d/', {}))).remarks).toEqual(
+      restore.remarks,
+    )
     expect(restore.preview.lines()).toEqual(['  bring back 1 key:', '    d/deleted'])
     const everything = await plan('d/', { revision, overwrite: true, prune: true })
-    expect([everything.preview.count, everything.leftOut.leased]).toEqual([3, 2])
+    expect([everything.preview.count, everything.remarks.leftOut.leased]).toEqual([3, 2])
   })
 
-  test('a prefix that had no key at the moment gets a warning', async () => {
+  test('a prefix that had no key at the moment is an error', async () => {
     const [revision, deletion] = [await put('w/a', 'old'), await deleteKeys(kv, 'w/')]
-    const warns = async (prefix: string, at: number): Promise<boolean> => {
-      const types: string[] = []
-      await plan(prefix, { revision: `${at}` }, ({ type }) => void types.push(type))
-      return types.includes('warning')
+    await expect(plan('w/*', { revision: `${revision}` })).rejects.toMatchObject({ code: 'key-not-found', exitCode: 1 })
+    await expect(plan('w/', { revision: `${deletion}`, prune: true })).rejects.toMatchObject({ code: 'key-not-found' })
+  })
+
+  test('keys that a client deletes again are found, also if it is slow or creates them again', async () => {
+    const revision = `${await fillKeys(kv, 'g/', 4)}`
+    await deleteKeys(kv, 'g/')
+    const restore = await plan('g/', { revision })
+    await write(restore)
+    await put('g/000003', 'only changed')
+    const rounds = [
+      () => deleteKeys(kv, 'g/000000').then(() => put('g/000000', 'new')),
+      () => deleteKeys(kv, 'g/000001'),
+    ]
+    const found = await findDeletedAgain(
+      kv,
+      selectionOf('g/', {}),
+      restore.file,
+      async () => void (await rounds.shift()?.()),
+    )
+    expect(found.map(String)).toEqual(['g/000000', 'g/000001'])
+  })
+
+  test('the largest value that put accepts comes back, and a write of another client still stays', async () => {
+    let [sizeBytes, revision] = [200_000, 0]
+    while (revision === 0) revision = await kv.put(bytes('max'), Buffer.alloc(--sizeBytes)).catch(() => 0)
+    await deleteKeys(kv, 'max')
+    expect(await write(await plan('max', { revision: `${revision}` }))).toMatchObject({ written: 1 })
+    expect((await contentsOf(kv, 'max'))['max']).toHaveLength(sizeBytes)
+    await deleteKeys(kv, 'max')
+    const racing: Writing['kv'] = {
+      ...losing(0, 'unavailable'),
+      put: (key, value) => put('max', 'theirs').then(() => kv.put(key, value)),
     }
-    expect([await warns('w/', revision), await warns('w/*', revision), await warns('w/', deletion)]).toEqual([
-      false,
-      true,
-      true,
-    ])
+    expect(await write(await plan('max', { revision: `${revision}` }), { kv: racing })).toMatchObject({
+      written: 0,
+      conflicts: [bytes('max')],
+    })
+    expect(await contentsOf(kv, 'max')).toEqual({ max: 'theirs' })
   })
 
   test('a snapshot of another cluster gets a warning', async () => {
@@ -206,7 +243,12 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     const revision = `${await fillKeys(kv, 'l/', 300, 1000)}`
     await deleteKeys(kv, 'l/')
     const limits = { operations: 1000, requestBytes: 1e7 }
-    expect(await write(await plan('l/', { revision }), { limits })).toMatchObject({ written: 300, tooLarge: [{}] })
+    // As if the limit had been lowered since then.
+    const lower: Writing['kv'] = { ...losing(0, 'unavailable'), put: (key) => kv.put(key, Buffer.alloc(200_000)) }
+    expect(await write(await plan('l/', { revision }), { limits, kv: lower })).toMatchObject({
+      written: 300,
+      tooLarge: [{}],
+    })
   })
 
   test('an undo file is refused if it is cut off, or from another cluster', async () => {

@@ -2,7 +2,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encode } from '../../../../src/etcd/kv/protobuf.ts'
 import { keyFromText, keyText, valueText } from '../../../../src/features/keys/key-text.ts'
-import { isBeingDeleted, kubernetesObject } from '../../../../src/features/keys/kubernetes.ts'
+import { kubernetesObject } from '../../../../src/features/keys/kubernetes/label.ts'
+import { storedObject } from '../../../../src/features/keys/kubernetes/stored.ts'
 import { selectionOf } from '../../../../src/features/keys/selection.ts'
 
 const tricky = fc.constantFrom('\\', 'x', '41', ' ', '\n', '\x1b', '\u009b', '\u202e', 'ä', '\ufeff', '\u00a0')
@@ -32,6 +33,10 @@ test('a suggested command does not take the prefix for an option', () => {
   expect(selectionOf('-a $b', { exact: true }).args).toEqual([String.raw`\x2da $b`, '--exact'])
 })
 
+test.each(['', '.*', 'a/b', 'Shop', 'a'.repeat(64)])('%j is no namespace', (namespace) => {
+  expect(() => selectionOf('', { namespace })).toThrow(expect.objectContaining({ exitCode: 2 }))
+})
+
 const text = (value: string): Buffer => Buffer.from(value)
 // oxfmt-ignore
 const builtIn = (deletion?: [[number, number]]): Buffer =>
@@ -53,5 +58,7 @@ test('an object whose deletion has begun is recognised', () => {
   const custom = text(
     '{"apiVersion":"v1","kind":"Bar","metadata":{"name":"a","deletionTimestamp":"2026-01-01T00:00:00Z"}}',
   )
-  expect([builtIn(), builtIn([[1, 1_700_000_000]]), custom].map(isBeingDeleted)).toEqual([false, true, true])
+  expect(
+    [builtIn(), builtIn([[1, 1_700_000_000]]), custom].map((value) => storedObject(value)?.markedMs !== undefined),
+  ).toEqual([false, true, true])
 })

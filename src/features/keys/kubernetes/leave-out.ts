@@ -1,0 +1,49 @@
+import type { Reason } from '../restore/left-out.ts'
+import { ownerFinder, type Item } from './order.ts'
+import type { Reference } from './stored.ts'
+
+/** Finds the objects of a namespace whose old state would only mislead their controllers. `present`: those that exist. */
+export function createdAgain<T extends Item>(items: readonly T[], present: readonly Item[]): T[] {
+  const selecting = new Set([...items, ...present].filter(({ object }) => object?.hasSelector).map(({ name }) => name))
+  return items.filter(({ resource, name, object }) => {
+    if (resource === 'pods' || resource === 'endpointslices') return object !== undefined && object.owners.length > 0
+    return resource === 'services/endpoints'
+      ? selecting.has(name)
+      : resource === 'configmaps' && name === 'kube-root-ca.crt'
+  })
+}
+
+/**
+ * kube-apiserver creates the IPAddress as soon as it sees a Service without one. If it saw the IPAddress first, it
+ * would delete it as leaked, and another Service could get the address.
+ */
+export function addressesOfServices<T extends Item>(items: readonly T[]): T[] {
+  const allocated = new Set(items.flatMap(({ object }) => object?.allocated ?? []))
+  return items.filter(({ resource, name }) => resource === 'ipaddresses' && allocated.has(name))
+}
+
+/**
+ * Adds to `reasons` the objects that the garbage collector would delete, because all their owners are left out or were
+ * replaced. Returns the owners of which nothing is known. `items`: the owners first.
+ */
+export function leaveOutOrphans<T extends Item>(
+  items: readonly T[],
+  present: readonly Item[],
+  reasons: Map<T, Reason>,
+): Reference[] {
+  const [restored, existing] = [ownerFinder(items), ownerFinder(present)]
+  const names = new Set(present.map(({ object }) => `${object?.kind}/${object?.name}`))
+  const unknown = new Map<string, Reference>()
+  for (const item of items.filter((each) => !reasons.has(each))) {
+    const isGone = (owner: Reference): boolean => {
+      if (existing(item, owner).length > 0) return false
+      const found = restored(item, owner)
+      if (found.length > 0 || names.has(`${owner.kind}/${owner.name}`)) return found.every((each) => reasons.has(each))
+      unknown.set(owner.uid, owner)
+      return false
+    }
+    const owners = item.object?.owners ?? []
+    if (owners.length > 0 && owners.every(isGone)) reasons.set(item, 'orphaned')
+  }
+  return [...unknown.values()]
+}

@@ -1,0 +1,88 @@
+import type { Place } from './layout.ts'
+import type { Reference, StoredObject } from './stored.ts'
+
+/** An object with its key. */
+export interface Item extends Place {
+  key: Buffer
+  /** Undefined if the value is encrypted. */
+  object: StoredObject | undefined
+  encryption: string
+}
+
+/**
+ * Sorts objects into layers, which are written one after the other. Each object comes after its owners, because the
+ * garbage collector deletes it otherwise.
+ */
+export function layersOf<T extends Item>(items: readonly T[]): T[][] {
+  const find = ownerFinder(items)
+  const dependents = new Map<T, T[]>(items.map((item) => [item, []]))
+  const waiting = new Map<T, number>()
+  for (const item of items) {
+    const owners = (item.object?.owners ?? []).flatMap((owner) => find(item, owner))
+    waiting.set(item, owners.length)
+    for (const owner of owners) dependents.get(owner)?.push(item)
+  }
+  const isOwner = (item: T): boolean => dependents.get(item)?.length !== 0
+  // No chain of owners is as long as a phase.
+  const levels = new Map(items.map((item) => [item, phaseOf(item, isOwner(item)) * items.length]))
+  const placed = new Set<T>()
+  const place = (queue: T[]): void => {
+    for (const owner of queue) {
+      placed.add(owner)
+      for (const item of dependents.get(owner) ?? []) {
+        if (placed.has(item)) continue
+        levels.set(item, Math.max(levels.get(item) ?? 0, (levels.get(owner) ?? 0) + 1))
+        waiting.set(item, (waiting.get(item) ?? 0) - 1)
+        if (waiting.get(item) === 0) queue.push(item)
+      }
+    }
+  }
+  place(items.filter((item) => waiting.get(item) === 0))
+  // Objects that own each other have no right order.
+  for (const item of items) if (!placed.has(item) && isOwner(item)) place([item])
+  return [...Map.groupBy(items, (item) => levels.get(item) ?? 0)]
+    .toSorted(([a], [b]) => a - b)
+    .map(([, layer]) => layer.toSorted((a, b) => rankOf(a, isOwner(a)) - rankOf(b, isOwner(b))))
+}
+
+/**
+ * The garbage collector remembers deleted owners. If it notices an object before its owner, it examines that owner, and
+ * deletes it if it remembers the owner's own owner as deleted. So it needs time between two layers of owned objects.
+ */
+export function needsPause(earlier: readonly Item[], later: readonly Item[]): boolean {
+  return [earlier, later].every((layer) => layer.some(({ object }) => object?.owners.length !== 0))
+}
+
+/** Finds an owner among these items by its UID. Of an encrypted one, only the name is known, so several may fit. */
+export function ownerFinder<T extends Item>(items: readonly T[]): (of: Item, owner: Reference) => T[] {
+  const known = Map.groupBy(items, ({ object, namespace = '', name }) => object?.uid ?? `${namespace}/${name}`)
+  return ({ namespace = '' }, { uid, kind, name }) => {
+    // The plural of a kind changes at most its last letter.
+    const fits = ({ resource }: T): boolean => resource.includes(kind.toLowerCase().slice(0, -1))
+    return (
+      known.get(uid) ?? [...new Set([namespace, ''])].flatMap((each) => known.get(`${each}/${name}`) ?? []).filter(fits)
+    )
+  }
+}
+
+function phaseOf({ resource, object }: Item, isOwner: boolean): number {
+  // kube-apiserver creates nothing in a missing namespace. So until then, no controller can replace an object that is
+  // still to come, such as the ServiceAccount `default`, a claim or a generated password.
+  if (resource === 'namespaces') return isOwner ? 2 : 5
+  // Kubernetes releases a volume whose claim is missing, and may delete its data.
+  if (resource === 'persistentvolumes' || resource === 'ipaddresses') return 4
+  if (object !== undefined) return 0
+  return isOwner || resource === 'serviceaccounts' ? 1 : 3
+}
+
+export const definitions = 'apiextensions.k8s.io/customresourcedefinitions'
+const workloads = new Set(['cronjobs', 'daemonsets', 'deployments', 'statefulsets', 'services/specs'])
+const usuallyOwned = ['replicasets', 'jobs', 'pods', 'configmaps', 'secrets']
+
+/** Orders a layer. Controllers find what they need, and an owner tends to share a transaction with what it owns. */
+function rankOf({ resource, object }: Item, isOwner: boolean): number {
+  if (resource === definitions || resource === 'serviceaccounts') return 0
+  const isCustom = resource.includes('.')
+  if (object !== undefined) return isOwner || isCustom || workloads.has(resource) ? 2 : 1
+  return isCustom ? 1 : workloads.has(resource) ? 2 : 4 + usuallyOwned.indexOf(resource)
+}

@@ -1,0 +1,92 @@
+import pLimit from 'p-limit'
+
+import { suggest } from '../../../base/suggest.ts'
+import type { KvClient } from '../../../etcd/kv/client.ts'
+import { prefixRange } from '../../../etcd/kv/model.ts'
+import { keyText } from '../key-text.ts'
+import { shown } from './label.ts'
+import { keyAt } from './layout.ts'
+import { definitions, type Item } from './order.ts'
+import { encryptionOf, storedObject } from './stored.ts'
+
+/** The present cluster, around the objects of a restore. */
+export interface Outside {
+  kv: Pick<KvClient, 'range' | 'pages'>
+  root: string
+  /** True if the restore writes or deletes this key. */
+  isWritten(key: Buffer): boolean
+}
+
+/**
+ * Finds the objects that are encrypted like no present value of their resource. A single value that kube-apiserver
+ * cannot decrypt keeps it from becoming ready (kubernetes#53301). A plain value among encrypted ones can do that too.
+ */
+export async function undecryptable<T extends Item>({ kv, root }: Outside, items: readonly T[]): Promise<T[]> {
+  const resources = Map.groupBy(items, ({ resource }) => resource)
+  const found = await pLimit(4).map(resources, async ([resource, own]) => {
+    const unproven = new Set(own.map(({ encryption }) => encryption))
+    let isEmpty = true
+    for await (const page of kv.pages(prefixRange(keyAt(root, `${resource}/`)))) {
+      isEmpty = false
+      for (const { value } of page) unproven.delete(encryptionOf(value))
+      if (unproven.size === 0) break
+    }
+    if (isEmpty) unproven.delete('')
+    return own.filter(({ encryption }) => unproven.has(encryption))
+  })
+  return found.flat()
+}
+
+/** Finds the Services whose address or node port another Service has now, each with a sentence about it. */
+export async function takenServices<T extends Item>(outside: Outside, items: readonly T[]): Promise<Map<T, string>> {
+  const wanted = new Map(items.flatMap((item) => (item.object?.allocated ?? []).map((each) => [each, item] as const)))
+  const taken = new Map<T, string>()
+  if (wanted.size === 0) return taken
+  for await (const page of outside.kv.pages(prefixRange(keyAt(outside.root, 'services/specs/'))))
+    for (const { value } of page.filter(({ key }) => !outside.isWritten(key))) {
+      const { allocated = [], namespace, name } = storedObject(value) ?? {}
+      for (const each of allocated) {
+        const [item, what] = [wanted.get(each), /^\d+$/.test(each) ? 'node port' : 'address']
+        if (item !== undefined)
+          taken.set(
+            item,
+            `the ${what} ${shown(each)} of the Service ${nameOf(item)} now belongs to ${shown(`${namespace}/${name}`)}`,
+          )
+      }
+    }
+  return taken
+}
+
+export async function missingDefinitions(outside: Outside, items: readonly Item[]): Promise<string[]> {
+  const resources = new Set(items.map(({ resource }) => resource))
+  const custom = [...resources].filter(
+    (each) => each.includes('.') && !/^api(extensions|registration)\.k8s\.io\//.test(each),
+  )
+  const lines = await pLimit(8).map(custom, async (resource) => {
+    const name = resource.split('/').toReversed().join('.')
+    const key = keyAt(outside.root, `${definitions}/${name}`)
+    if (outside.isWritten(key) || (await outside.kv.range({ key }, { countOnly: true })).count > 0) return []
+    return `the CRD ${shown(name)} is missing, so its objects stay invisible; install it, or find its deletion: ${suggest`keys log ${keyText(key)} --exact`}`
+  })
+  return lines.flat()
+}
+
+export async function lostVolumes(outside: Outside, items: readonly Item[]): Promise<string[]> {
+  const claims = items.filter(({ object }) => object?.volume)
+  const lines = await pLimit(8).map(claims, async (claim) => {
+    const { volume = '', uid } = claim.object ?? {}
+    const key = keyAt(outside.root, `persistentvolumes/${volume}`)
+    if (outside.isWritten(key)) return []
+    const [present] = (await outside.kv.range({ key })).kvs
+    const subject = `the volume ${shown(volume)} of the claim ${nameOf(claim)}`
+    if (present === undefined) return `${subject} is missing, and no restore of keys brings back its data`
+    const { claimUid, markedMs } = storedObject(present.value) ?? {}
+    if (markedMs !== undefined) return `${subject} is being deleted`
+    return claimUid && claimUid !== uid ? `${subject} now belongs to another claim` : []
+  })
+  return lines.flat()
+}
+
+function nameOf({ namespace, name }: Item): string {
+  return shown(`${namespace}/${name}`)
+}
