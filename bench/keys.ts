@@ -8,8 +8,8 @@ import { markdownTable } from './markdown-table.ts'
 import { measure } from './measure.ts'
 
 /**
- * Measures the undo of a deleted namespace and of a large deletion: `node bench/keys.ts [KEYS] [BYTES OF A VALUE]`, with a
- * running lab of three hosts.
+ * Measures the undo of a deleted namespace and of a large deletion: `node bench/keys.ts [KEYS] [BYTES OF A VALUE]`,
+ * with a running lab of three hosts.
  */
 const [count = 100_000, valueBytes = 1024] = process.argv.slice(2).map(Number)
 const mostMemoryMB = 500
@@ -54,7 +54,9 @@ async function expectKeys(prefix: string, expected: number): Promise<void> {
   if (found !== expected) throw new Error(`only ${found} of ${expected} keys have come back`)
 }
 
-/** Writes what Kubernetes would: chains of three owners with an encrypted Secret each, the mark, and single deletions. */
+/**
+ * Writes what Kubernetes would: chains of three owners with an encrypted Secret each, the mark, and single deletions.
+ */
 async function fillAndDeleteNamespace(): Promise<void> {
   const put = (path: string, value: string): Write => ({
     type: 'put',

@@ -28,7 +28,9 @@ export function momentOf(
   throw usageError(`--revision needs a whole number from 1, not ${JSON.stringify(revision.slice(0, 40))}`)
 }
 
-/** Reads a date, a time, both, `10m ago` or the name of a backup. Without a zone, the time is that of the controller. */
+/**
+ * Reads a date, a time, both, `10m ago` or the name of a backup. Without a zone, the time is that of the controller.
+ */
 export function pastTime(text: string, flag: string, nowMs: number): TimeMoment {
   const agoMs = text.length > 60 ? undefined : ago(text.trim(), nowMs)
   const [timeMs, againMs] = agoMs === undefined ? onCalendar(text.trim(), nowMs) : [agoMs]
@@ -52,7 +54,10 @@ export function timeText(timeMs: number): string {
   return `${local} ${offset === 0 ? 'UTC' : `${offset < 0 ? '-' : '+'}${amount}`}`
 }
 
-/** The last revision that is known to be earlier than a time. `isExact`: a later mark shows that nothing has changed in between. */
+/**
+ * The last revision that is known to be earlier than a time. `isExact`: a later mark shows that nothing has changed in
+ * between.
+ */
 export function markBefore(marks: readonly TimeMark[], timeMs: number): (TimeMark & { isExact: boolean }) | undefined {
   let best: TimeMark | undefined
   for (const mark of marks)

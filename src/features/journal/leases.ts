@@ -10,7 +10,10 @@ export class LeaseUses {
   readonly #leaseOf = new Map<string, bigint>()
   readonly #counts = new Map<bigint, number>()
 
-  /** Returns the revisions in which leases have ended. Such a revision deletes all keys of one lease, and changes nothing else. */
+  /**
+   * Returns the revisions in which leases have ended. Such a revision deletes all keys of one lease, and changes
+   * nothing else.
+   */
   add(events: readonly KeyEvent[]): Map<bigint, number> {
     const ends = new Map<bigint, number>()
     let ending: bigint | undefined
@@ -53,8 +56,9 @@ export class LeaseUses {
 export const defaultTtlS = 60
 
 /**
- * Returns a function that guesses the TTL of a key: the median of the examples in its directory. A directory further up counts only if it
- * has examples in several parts. Otherwise a lock in `/app/locks/` would get the TTL of `/app/sessions/`, and block a failover.
+ * Returns a function that guesses the TTL of a key: the median of the examples in its directory. A directory further up
+ * counts only if it has examples in several parts. Otherwise a lock in `/app/locks/` would get the TTL of
+ * `/app/sessions/`, and block a failover.
  */
 export function ttlGuesser(examples: Iterable<{ key: string; ttlS: number }>): (key: string) => number | undefined {
   const under = new Map<string, { ttls: number[]; parts: Set<string>; medianS?: number | undefined }>()

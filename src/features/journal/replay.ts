@@ -20,8 +20,9 @@ export interface Replay extends TtlSearch {
 }
 
 /**
- * Writes the snapshot that the cluster would have given at a later revision. The events of a watch are the records that etcd stores, so no
- * etcd takes part: it would need a round trip for each revision, and let leases expire meanwhile. Returns the TTLs that it had to guess.
+ * Writes the snapshot that the cluster would have given at a later revision. The events of a watch are the records that
+ * etcd stores, so no etcd takes part: it would need a round trip for each revision, and let leases expire meanwhile.
+ * Returns the TTLs that it had to guess.
  */
 export async function replayJournal(replay: Replay): Promise<Guess[]> {
   const { base, journal, revision, file, signal, onProgress } = replay

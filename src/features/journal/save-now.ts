@@ -7,8 +7,8 @@ import { asResult, connectedHosts, journalUnit } from './read/on-hosts.ts'
 import { turnS } from '../../inventory/turns.ts'
 
 /**
- * Makes the hosts save the changes since their last run. A failure is only a warning: a full cluster must be compacted all the same. Returns
- * false then. Does nothing without `backup.journal`.
+ * Makes the hosts save the changes since their last run. A failure is only a warning: a full cluster must be compacted
+ * all the same. Returns false then. Does nothing without `backup.journal`.
  */
 export async function saveJournal(
   session: Pick<Session, 'cluster' | 'connections' | 'signal' | 'emit'>,

@@ -13,7 +13,9 @@ import { journalFailed } from './save-now.ts'
 export interface JournalStatus {
   /** The interval `backup.journal`. */
   everySeconds: number
-  /** The newest revision that is saved, and when the cluster had it (RFC 3339). Null if no host that was asked has one. */
+  /**
+   * The newest revision that is saved, and when the cluster had it (RFC 3339). Null if no host that was asked has one.
+   */
   revision: number | null
   time: string | null
   ageSeconds: number | null

@@ -38,8 +38,8 @@ export interface Guess {
 }
 
 /**
- * Finds a TTL for each lease that the changed keys have after a replay. `recorded`: the TTLs in the segments that it has read. Each further
- * source is read only if a TTL is still missing, the cheapest first.
+ * Finds a TTL for each lease that the changed keys have after a replay. `recorded`: the TTLs in the segments that it
+ * has read. Each further source is read only if a TTL is still missing, the cheapest first.
  */
 export async function ttlsFor(
   search: TtlSearch,

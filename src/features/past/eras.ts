@@ -27,7 +27,10 @@ export interface PresentCluster {
   revision?: number
 }
 
-/** A restore raises the revision by 1,000,000,000 or more. Revisions that are half as far apart are of different clusters. */
+/**
+ * A restore raises the revision by 1,000,000,000 or more. Revisions that are half as far apart are of different
+ * clusters.
+ */
 export const farRevisions = 500_000_000
 
 /** Reads the eras of the present cluster and of those with backups, the oldest first. */
@@ -89,7 +92,8 @@ export function eraAt(eras: readonly Era[], moment: Moment, presentId: string | 
     const near = having.length > 0 ? having : eras.filter((era) => distanceOf(era) < farRevisions)
     return near.length === 1 || present !== undefined ? near.at(-1) : undefined
   }
-  // A new cluster after `down` uses the same numbers again, and so does a restore with a release that cannot raise them.
+  // A new cluster after `down` uses the same numbers again, and so does a restore with a release that cannot raise
+  // them.
   const isForeign =
     present.isRestored && (revision < present.first || (revision > present.last && present.endMs === Infinity))
   return (isForeign && having.at(-1)) || present

@@ -44,7 +44,9 @@ export async function markAt(
   return { ...mark, gap: isKept && !mark.isExact ? await warnOfGap(session, era, mark.revision) : undefined }
 }
 
-/** Warns if the journal lacks the revision after this one, although the cluster has saved later ones. Returns the gap. */
+/**
+ * Warns if the journal lacks the revision after this one, although the cluster has saved later ones. Returns the gap.
+ */
 export async function warnOfGap({ emit }: Emitting, era: Era, revision: number): Promise<string | undefined> {
   const { backups, journal } = era
   if (journal.segments.length === 0 || reachFrom(journal.spans, revision) > revision) return undefined
@@ -72,7 +74,10 @@ export async function reportTimeOf({ emit }: Emitting, era: Era, revision: numbe
   return after === null ? undefined : Date.parse(after)
 }
 
-/** The newest backup from which the journal leads to this revision without a gap. A backup of the revision itself needs no journal. */
+/**
+ * The newest backup from which the journal leads to this revision without a gap. A backup of the revision itself needs
+ * no journal.
+ */
 export function baseFor<Backup extends { revision: number }>(
   revision: number,
   backups: readonly Backup[],

@@ -41,7 +41,10 @@ export function chooseBackup(
   return backup
 }
 
-/** Without `clusterId`, the user must choose if there are backups of several clusters: the newest may be of an empty one. */
+/**
+ * Without `clusterId`, the user must choose if there are backups of several clusters: the newest may be of an empty
+ * one.
+ */
 export function newestOf(
   backups: readonly BackupJson[],
   clusterId: string | undefined,

@@ -9,7 +9,8 @@ import type { Reader } from './reader.ts'
 export function undo(site: Site, reader: Reader): Record<string, Followed> {
   let revision = ''
   // Without backups, no time is known.
-  const atRevision = (command: string): string => command.replace(/--revision 5120|--at 14:02/, `--revision ${revision}`)
+  const atRevision = (command: string): string =>
+    command.replace(/--revision 5120|--at 14:02/, `--revision ${revision}`)
   const count = async (): Promise<number> =>
     Number(await hostOutput('node1', 'etcdctl get /apisix/ --prefix --keys-only | grep -c . || :'))
   return {

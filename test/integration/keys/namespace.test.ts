@@ -52,7 +52,6 @@ describe.runIf(canGetApiserver)('with the controllers of Kubernetes', { timeout:
 
   async function restore(args: string[], code = 0): Promise<Run> {
     const run = await site.run(['keys restore', ...args, '--yes'])
-    console.log(run.seconds, previewOf(run), eventsOf(run, 'warning')) // TEMP
     expect(run.code, run.stdout + run.stderr).toBe(code)
     return run
   }
@@ -60,6 +59,14 @@ describe.runIf(canGetApiserver)('with the controllers of Kubernetes', { timeout:
     eventsOf(run, 'note')
       .flatMap(({ message, lines = [] }) => [message, ...lines])
       .join('\n')
+  async function expectAddresses(namespace: string): Promise<void> {
+    for (const { spec } of await list(namespace, 'services')) {
+      const address = () => ask('GET', `/apis/networking.k8s.io/v1/ipaddresses/${spec?.clusterIP}`)
+      await expect
+        .poll(address, { timeout: 5000 })
+        .toMatchObject({ status: 200, text: expect.stringContaining(namespace) })
+    }
+  }
   const logOf = async (...args: string[]): Promise<KeysLogJson> =>
     JSON.parse((await site.run(['keys log', ...args])).stdout) as KeysLogJson
 
@@ -81,6 +88,7 @@ describe.runIf(canGetApiserver)('with the controllers of Kubernetes', { timeout:
 
   test('one command brings a deleted namespace back', async () => {
     const run = await restore(['--namespace', 'shop'])
+    await expectAddresses('shop')
     expect(previewOf(run)).toMatch(/2 Deployment.*1 StatefulSet/s)
     expect(restoredBy(run).leftOutKeys.recreated).toEqual(
       expect.arrayContaining(['/registry/pods/shop/db-0', '/registry/services/endpoints/shop/web']),
@@ -107,6 +115,7 @@ describe.runIf(canGetApiserver)('with the controllers of Kubernetes', { timeout:
     const tooLate = await site.run(['keys restore', '/registry/', '--revision', `${revision + 5}`])
     expect(previewOf(tooLate)).toContain(`--revision ${revision}`)
     await restore(['/registry/', '--revision', `${revision}`])
+    await expectAddresses('store')
   })
 
   test('a taken address is named, and so is an object that Kubernetes deletes again', async () => {
@@ -134,10 +143,6 @@ describe.runIf(canGetApiserver)('with the controllers of Kubernetes', { timeout:
       // The controller of the volumes may need another round.
       await expect.poll(() => objectsIn(namespace), { timeout: 40_000, interval: 5000 }).toEqual(objects)
       expect(await list(namespace, 'pods')).toHaveLength(3)
-      for (const { spec } of await list(namespace, 'services'))
-        expect((await ask('GET', `/apis/networking.k8s.io/v1/ipaddresses/${spec?.clusterIP}`)).text).toContain(
-          namespace,
-        )
     }
     expect(new Set(await writer?.stop())).toEqual(new Set([201]))
   })

@@ -4,7 +4,10 @@ import type { KeyEvent } from '../../../etcd/kv/model.ts'
 import type { TimeMark } from '../../../etcd/moment.ts'
 import { BrokenSegment } from './segment.ts'
 
-/** A segment is not trusted, and gzip can make it a thousand times larger. These limits bound the memory that its contents take. */
+/**
+ * A segment is not trusted, and gzip can make it a thousand times larger. These limits bound the memory that its
+ * contents take.
+ */
 export const limits = {
   /** etcd advises against requests of more than 10 MiB. */
   eventBytes: 128 * 2 ** 20,
@@ -49,8 +52,9 @@ export async function* revisionsIn(
 type Piece = string | { text: Buffer; endsLine: boolean }
 
 /**
- * A segment begins with the line `#journal 1 CLUSTER_ID AFTER`. Each run then adds `#lease ID TTL` for the leases that it has asked for, the
- * lines of `etcdctl watch -w json`, and `#mark MILLISECONDS REVISION`. A line of the watch has whole revisions, and can be longer than any buffer.
+ * A segment begins with the line `#journal 1 CLUSTER_ID AFTER`. Each run then adds `#lease ID TTL` for the leases that
+ * it has asked for, the lines of `etcdctl watch -w json`, and `#mark MILLISECONDS REVISION`. A line of the watch has
+ * whole revisions, and can be longer than any buffer.
  */
 async function* piecesOf(bytes: Buffer, most: typeof limits): AsyncGenerator<Piece> {
   // A copy that was cut off is good up to its last mark.

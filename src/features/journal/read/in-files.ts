@@ -4,7 +4,10 @@ import { markIn, notesIn, startIn } from './contents.ts'
 import { Journal } from './journal.ts'
 import { BrokenSegment, mostSegmentBytes, segmentOf, verified, type Segment } from './segment.ts'
 
-/** The journal of a cluster among local files, which `copyWith` has made. `onBroken` gets the open and the unpacked segments that cannot be used. */
+/**
+ * The journal of a cluster among local files, which `copyWith` has made. `onBroken` gets the open and the unpacked
+ * segments that cannot be used.
+ */
 export async function journalInFiles(
   files: readonly string[],
   clusterId: string,

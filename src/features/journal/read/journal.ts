@@ -26,7 +26,12 @@ export class Journal {
   /** Reads the marks around a time or a range of revisions, or all. */
   marks(near?: { timeMs: number } | Span): Promise<TimeMark[]> {
     if (near === undefined) return this.#marks(this.segments)
-    if ('from' in near) return this.#marks(this.#touching(near))
+    if ('from' in near) {
+      // Revisions in a gap or after the last run have their nearest marks in the segments beside them.
+      const from = Math.min(near.from, (this.spans.findLast((span) => span.from <= near.from)?.to ?? Infinity) + 1)
+      const to = Math.max(near.to, (this.spans.find((span) => span.to >= near.to)?.from ?? 0) - 1)
+      return this.#marks(this.#touching({ from, to }))
+    }
     const around = [...Map.groupBy(this.segments, ({ node }) => node).values()].flatMap((own) => {
       // The times in names are rounded down to seconds.
       const earlier = own
@@ -39,13 +44,19 @@ export class Journal {
     return this.#marks(around)
   }
 
-  /** Yields the TTLs that any host has recorded during these revisions. It reads a few segments at a time, the oldest first. */
+  /**
+   * Yields the TTLs that any host has recorded during these revisions. It reads a few segments at a time, the oldest
+   * first.
+   */
   async *leases(span: Span): AsyncGenerator<[id: bigint, ttlS: number][]> {
     const left = this.#touching(span).toSorted((a, b) => a.fromMs - b.fromMs)
     while (left.length > 0) yield await this.#store.notes('leases', left.splice(0, 12), leaseIn)
   }
 
-  /** Yields whole revisions in their order, `from` and `to` included. If a segment is damaged, that of another host takes its place. */
+  /**
+   * Yields whole revisions in their order, `from` and `to` included. If a segment is damaged, that of another host
+   * takes its place.
+   */
   async *events(from: number, to: number, onLease?: (id: bigint, ttlS: number) => void): AsyncGenerator<KeyEvent[]> {
     const broken = new Map<Segment, string>()
     const onNote = (note: string): void => {

@@ -23,7 +23,10 @@ export interface HostJournal {
   notListed?: string
 }
 
-/** Lists the hosts that can be reached, and returns the journal for any cluster ID. Without `backup.journal`, it is empty. */
+/**
+ * Lists the hosts that can be reached, and returns the journal for any cluster ID. Without `backup.journal`, it is
+ * empty.
+ */
 export async function openJournals(session: Context & Pick<Session, 'emit'>): Promise<(clusterId: string) => Journal> {
   const hosts = await readAndWarn(session)
   const segments = hosts.flatMap((host) => host.segments)
@@ -98,7 +101,10 @@ export function asResult(signal: AbortSignal): (error: unknown) => { code: numbe
   }
 }
 
-/** Parses the output of list.sh. With a slow clock, a revision seems older than it is, so `--at` could choose one after the mistake. */
+/**
+ * Parses the output of list.sh. With a slow clock, a revision seems older than it is, so `--at` could choose one after
+ * the mistake.
+ */
 export function parseListing(host: string, output: string, askedMs = 0): HostJournal {
   const behindMs = Math.max(0, askedMs - Number(/^clock (\d{13})$/m.exec(output)?.[1] ?? askedMs))
   const lines = (pattern: string): string[][] =>

@@ -30,7 +30,10 @@ export interface SegmentStore {
   ): Promise<T[]>
 }
 
-/** The controller holds a segment in memory. A host closes one at 4 MiB, but a single run can add the size of a database. */
+/**
+ * The controller holds a segment in memory. A host closes one at 4 MiB, but a single run can add the size of a
+ * database.
+ */
 export const mostSegmentBytes = 2 ** 31 - 1
 
 /** A segment cannot be read, is damaged or lacks revisions. The message says why. */

@@ -28,7 +28,9 @@ interface Held extends Item {
   isDeletion: boolean
 }
 
-/** Leaves out the steps that would harm Kubernetes, and orders its others. The keys of other programs pass unchanged. */
+/**
+ * Leaves out the steps that would harm Kubernetes, and orders its others. The keys of other programs pass unchanged.
+ */
 export async function* arranged(steps: AsyncIterable<Step>, arranging: Arranging): AsyncGenerator<Step> {
   const { search, now, remarks } = arranging
   const [held, values]: [Held[], KeySpool] = [[], search.newSpool()]

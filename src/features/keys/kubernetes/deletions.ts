@@ -23,7 +23,9 @@ export function namespaceEvents(events: readonly KeyEvent[]): NamespaceEvent[] {
   })
 }
 
-/** Returns the first known event of each deletion. That is its mark, unless a client has skipped it or it is compacted. */
+/**
+ * Returns the first known event of each deletion. That is its mark, unless a client has skipped it or it is compacted.
+ */
 export function deletionsIn(events: readonly NamespaceEvent[]): NamespaceEvent[] {
   const marks = new Map<string, number | undefined>()
   return events.filter(({ root, namespace, state, markedMs }) => {

@@ -1,4 +1,5 @@
-// The keys of Kubernetes are ROOT/[GROUP/]RESOURCE/[NAMESPACE/]NAME. All texts here are Latin-1, which keeps every byte.
+// The keys of Kubernetes are ROOT/[GROUP/]RESOURCE/[NAMESPACE/]NAME. All texts here are Latin-1, which keeps every
+// byte.
 import { words } from '../../../base/suggest.ts'
 import type { KvClient } from '../../../etcd/kv/client.ts'
 import { prefixRange, type KeyRange } from '../../../etcd/kv/model.ts'

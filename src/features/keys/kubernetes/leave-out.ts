@@ -2,7 +2,9 @@ import type { Reason } from '../restore/left-out.ts'
 import { ownerFinder, type Item } from './order.ts'
 import type { Reference } from './stored.ts'
 
-/** Finds the objects of a namespace whose old state would only mislead their controllers. `present`: those that exist. */
+/**
+ * Finds the objects of a namespace whose old state would only mislead their controllers. `present`: those that exist.
+ */
 export function createdAgain<T extends Item>(items: readonly T[], present: readonly Item[]): T[] {
   const selecting = new Set([...items, ...present].filter(({ object }) => object?.hasSelector).map(({ name }) => name))
   return items.filter(({ resource, name, object }) => {

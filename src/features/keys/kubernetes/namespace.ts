@@ -134,7 +134,10 @@ async function revisionBeforeMark(search: KeySearch, namespace: string, to: numb
   }
 }
 
-/** Reads ever longer and earlier spans. After each, yields all events of the namespace so far, and the last revision that no source has. */
+/**
+ * Reads ever longer and earlier spans. After each, yields all events of the namespace so far, and the last revision
+ * that no source has.
+ */
 async function* searchBack(
   search: KeySearch,
   namespace: string,

@@ -1,4 +1,5 @@
-// Built-in kinds are stored as protobuf, custom resources as JSON. The numbers are those of Kubernetes' generated.proto.
+// Built-in kinds are stored as protobuf, custom resources as JSON. The numbers are those of Kubernetes'
+// generated.proto.
 import { BrokenMessage, Message } from '../../../etcd/kv/protobuf.ts'
 
 export interface Reference {

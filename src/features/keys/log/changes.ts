@@ -29,8 +29,8 @@ export function changesIn(events: readonly KeyEvent[]): Change[] {
 }
 
 /**
- * Joins the revisions of a burst, because programs such as Kubernetes delete 1,000 keys in 1,000 revisions, between the writes of other
- * clients. Only bursts of many keys are joined. Both lists are in the order of the revisions.
+ * Joins the revisions of a burst, because programs such as Kubernetes delete 1,000 keys in 1,000 revisions, between the
+ * writes of other clients. Only bursts of many keys are joined. Both lists are in the order of the revisions.
  */
 export function withBursts(changes: readonly Change[], prefixBytes: number): Change[] {
   const larges = new Map<string, number>()
@@ -48,7 +48,10 @@ export function withBursts(changes: readonly Change[], prefixBytes: number): Cha
     .toSorted((a, b) => a.from - b.from)
 }
 
-/** The largest of the large changes and the newest of the small ones, in the order of the revisions. Deletions count most. */
+/**
+ * The largest of the large changes and the newest of the small ones, in the order of the revisions. Deletions count
+ * most.
+ */
 export function mostTelling(changes: readonly Change[], limit: number): Change[] {
   const large = changes.filter(({ count }) => count >= largeKeys)
   const isDeletion = ({ kind }: Change): number => Number(kind === 'deleted')

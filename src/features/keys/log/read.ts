@@ -9,7 +9,10 @@ import { countText } from '../../../ui/units.ts'
 import { mostRevisionsBehind, type Journal, type Span } from '../../journal/api.ts'
 import type { Search } from '../../past/api.ts'
 
-/** For each 1,000 revisions that a watch is behind, the member reads all later ones again. So a long history is read only on request. */
+/**
+ * For each 1,000 revisions that a watch is behind, the member reads all later ones again. So a long history is read
+ * only on request.
+ */
 export const usualRevisions = 50_000
 
 /** Reads the changes of all keys, also those before a restore. Returns the revisions that no source has. */
@@ -43,7 +46,10 @@ interface Sources {
   confirmStall: (from: number) => Promise<void>
 }
 
-/** Reads the journal as far as it reaches, which spares the member, and etcd's history for the rest. Returns what neither has. */
+/**
+ * Reads the journal as far as it reaches, which spares the member, and etcd's history for the rest. Returns what
+ * neither has.
+ */
 export async function readEvents(
   { kv, newest, journal, confirmStall }: Sources,
   wanted: Span,
@@ -60,7 +66,8 @@ export async function readEvents(
   const fromHistory = async (to: number): Promise<void> => {
     while (next <= to)
       try {
-        // The member reads up to its newest revision, wherever this part ends. It refuses a compacted revision at no cost.
+        // The member reads up to its newest revision, wherever this part ends. It refuses a compacted revision at no
+        // cost.
         if (!isConfirmed && newest - next >= mostRevisionsBehind && (await isKept(kv, next))) {
           await confirmStall(next)
           isConfirmed = true

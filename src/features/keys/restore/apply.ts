@@ -73,7 +73,7 @@ export async function applyPlan(
       next: [
         remarks.pauses === undefined
           ? 'stop the client that deletes them'
-          : 'Kubernetes deletes objects whose owner is missing: restore that first, for example with --namespace',
+          : 'Kubernetes deletes objects whose owner is missing: restore the owner first',
         `then repeat the restore: ${suggest`${storedSuggestion(file.header.command)}`}`,
       ],
     })

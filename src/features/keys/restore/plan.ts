@@ -24,7 +24,10 @@ export interface Plan {
   historyRevision?: number | undefined
 }
 
-/** Compares the target with the present, and writes all values into a file. From then on, the restore needs no other source. */
+/**
+ * Compares the target with the present, and writes all values into a file. From then on, the restore needs no other
+ * source.
+ */
 export async function newPlan(
   search: KeySearch,
   { command, typed, target }: Request,

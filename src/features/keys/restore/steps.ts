@@ -52,7 +52,9 @@ export function isSame(one: Buffer | undefined, other: Buffer | undefined): bool
   return one === undefined || other === undefined ? one === other : one.equals(other)
 }
 
-/** The size that a step adds to a request, where the key stands in the guard, the write and the read after a conflict. */
+/**
+ * The size that a step adds to a request, where the key stands in the guard, the write and the read after a conflict.
+ */
 export function requestBytes({ key, after }: Step): number {
   return 3 * key.length + (after?.length ?? 0) + 48
 }

@@ -51,9 +51,9 @@ export interface Progress {
 export type Entry = { sent: number } | { revision: number; indexes: number[] } | { conflicts: number[] }
 
 /**
- * The plan of a restore, which resumes it even after a compaction, and undoes it. Each line is JSON: the header, the steps as
- * `[key, guard, before, after]` in base64, the number of steps, the remarks, and then the progress. A second file marks it as
- * unfinished.
+ * The plan of a restore, which resumes it even after a compaction, and undoes it. Each line is JSON: the header, the
+ * steps as `[key, guard, before, after]` in base64, the number of steps, the remarks, and then the progress. A second
+ * file marks it as unfinished.
  */
 export class UndoFile {
   path: string

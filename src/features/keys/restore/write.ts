@@ -23,7 +23,10 @@ export interface Writing {
 export interface Written {
   /** Also counts the writes of earlier runs. */
   written: number
-  /** The keys that another client has written since the comparison, also those of earlier runs. They were left as they are. */
+  /**
+   * The keys that another client has written since the comparison, also those of earlier runs. They were left as they
+   * are.
+   */
   conflicts: Buffer[]
   /** The keys that etcd has rejected for their size. */
   tooLarge: Buffer[]

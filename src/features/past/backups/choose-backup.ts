@@ -5,7 +5,10 @@ import type { BackupJson } from './backup-model.ts'
 import { withDrops } from './key-drop.ts'
 import { clockToleranceMs } from './parse-backups.ts'
 
-/** Sorts backups: the cluster with the latest one first. Within a cluster the revision decides, because a clock may have been wrong. */
+/**
+ * Sorts backups: the cluster with the latest one first. Within a cluster the revision decides, because a clock may have
+ * been wrong.
+ */
 export function newestFirst(backups: readonly BackupJson[]): BackupJson[] {
   const byDate = backups.toSorted(
     (a, b) => Number(a.isFutureDated) - Number(b.isFutureDated) || b.time.localeCompare(a.time),
@@ -15,7 +18,10 @@ export function newestFirst(backups: readonly BackupJson[]): BackupJson[] {
   )
 }
 
-/** The newest backup that is not suspect. Without an ID, of the cluster with the latest backup. `backups`: the newest first. */
+/**
+ * The newest backup that is not suspect. Without an ID, of the cluster with the latest backup. `backups`: the newest
+ * first.
+ */
 export function newestGood(backups: readonly BackupJson[], clusterId = backups[0]?.clusterId): BackupJson | undefined {
   return backups.find((backup) => backup.clusterId === clusterId && backup.suspect === null)
 }

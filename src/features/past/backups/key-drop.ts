@@ -1,8 +1,8 @@
 import type { BackupJson } from './backup-model.ts'
 
 /**
- * Marks the last backup before each large drop of keys, as job/retention.sh does. This also finds drops between the backups of different
- * hosts, and in those of earlier releases. `backups`: of one cluster, the newest first.
+ * Marks the last backup before each large drop of keys, as job/retention.sh does. This also finds drops between the
+ * backups of different hosts, and in those of earlier releases. `backups`: of one cluster, the newest first.
  */
 export function withDrops(backups: readonly BackupJson[]): BackupJson[] {
   let next: { keys: number; time: string } | undefined

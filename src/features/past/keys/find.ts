@@ -34,7 +34,10 @@ export interface Search extends Reading {
   args: Suggestion
 }
 
-/** Copies the keys of a moment to the controller, from the cheapest source that has them. Afterwards no compaction can take them away. */
+/**
+ * Copies the keys of a moment to the controller, from the cheapest source that has them. Afterwards no compaction can
+ * take them away.
+ */
 export async function findPast(search: Search, wanted: Wanted): Promise<Past> {
   if (wanted.kind === 'from') return fromNamed(search, wanted)
   if (wanted.kind === 'time') return atTime(search, wanted)

@@ -15,7 +15,9 @@ import { reachFrom, replayJournal, type Guess, type Journal, type TtlSources } f
 import { revisionOf } from '../restore/data.ts'
 import { ttlSources } from './ttl-sources.ts'
 
-/** Makes a snapshot of a backup and its journal. It stays in the directory for snapshots, as a resumed restore needs it. */
+/**
+ * Makes a snapshot of a backup and its journal. It stays in the directory for snapshots, as a resumed restore needs it.
+ */
 async function replayed(
   session: Session,
   point: Point,
@@ -41,8 +43,8 @@ async function replayed(
   if (snapshot.authEnabled === true || cluster.auth !== undefined)
     emit({
       type: 'warning',
-      message: `the journal has no users, roles and passwords, so they are those of ${backup.name} (${backup.time})`,
-      next: [`after a restore, repeat later changes; ${suggest`up`} applies those of the inventory`],
+      message: `the journal has no users, roles and passwords, so the data has those of ${backup.name} (${backup.time})`,
+      next: ['a restore replaces them with those of the present cluster or the inventory, and says how they differ'],
     })
   return snapshot
 }
@@ -67,8 +69,8 @@ export function testPath({ state }: Session): string {
 }
 
 /**
- * Proves the journal between two backups: the earlier one with the journal must have the keys, values, revisions and leases of the later one.
- * Takes the backup of the point and the next one, or else the one before it.
+ * Proves the journal between two backups: the earlier one with the journal must have the keys, values, revisions and
+ * leases of the later one. Takes the backup of the point and the next one, or else the one before it.
  */
 export async function proveJournal(session: Session, { archive, backup, replay }: Point): Promise<void> {
   const { emit, signal } = session
@@ -134,7 +136,9 @@ function replayInto(
   )
 }
 
-/** The local file with the data of a point. Undefined if it is a backup on a host, which need not pass the controller. */
+/**
+ * The local file with the data of a point. Undefined if it is a backup on a host, which need not pass the controller.
+ */
 export async function localData(session: Session, point: Point, file?: string): Promise<SnapshotToRestore | undefined> {
   const { archive, backup, replay } = point
   if (replay !== undefined) return replayed(session, point, replay, file)

@@ -15,7 +15,10 @@ import { copyDatabase } from '../restore/copy-database.ts'
 import { isLargeFile, type Point } from '../../past/api.ts'
 import { survivorsOf } from '../restore/members.ts'
 
-/** The places besides the journal that may know a lease which is newer than the backup. `scratch` is a path for a temporary file. */
+/**
+ * The places besides the journal that may know a lease which is newer than the backup. `scratch` is a path for a
+ * temporary file.
+ */
 export function ttlSources(
   session: Session,
   { archive, backup }: Point,
@@ -87,8 +90,8 @@ async function askMember(session: Session, name: string, ids: readonly bigint[])
 }
 
 /**
- * Only a leader reports a TTL. Without one, a member that answers still gives a snapshot. A member that is stopped, or has waited for the
- * quorum since its start, has only its database, and does not write to it.
+ * Only a leader reports a TTL. Without one, a member that answers still gives a snapshot. A member that is stopped, or
+ * has waited for the quorum since its start, has only its database, and does not write to it.
  */
 async function readMembers(session: Session, observed: ObservedState, scratch: string): Promise<Ttls> {
   const ttls = new Map<bigint, number>()

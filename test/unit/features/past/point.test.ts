@@ -80,6 +80,18 @@ test('a time in a gap names the gap, and a revision gets its time', async () => 
   expect((await chosen(revision(200))).said).toMatch(/revision 200 .* 03:00:00–04:00:00/)
 })
 
+test.each([
+  [270, 2],
+  [600, 1],
+  [100, 1],
+])('the marks for revision %d come from the %d nearest segments', async (at, count) => {
+  const journal = new Journal(segments, {
+    bytes: () => Promise.reject(new Error('unused')),
+    notes: async (_, read, parse) => read.map((each) => parse(`#mark ${each.toMs} ${each.last}`, each)!),
+  })
+  expect(await journal.marks({ from: at, to: at })).toHaveLength(count)
+})
+
 test('an earlier backup replaces a damaged copy, and the writes beyond the gap are named', async () => {
   expect(await chosen({}, { damaged: 'at-6' })).toEqual({
     point: 'at-1 240',
