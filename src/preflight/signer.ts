@@ -3,7 +3,7 @@ import { suggest } from '../base/suggest.ts'
 import type { Problem } from '../engine/problem.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { differsFromSigner } from '../pki/signer/differs.ts'
-import { isSignerOf, issuingCaOf } from '../pki/signer/issuing-ca.ts'
+import { issuingCaOf } from '../pki/signer/issuing-ca.ts'
 import { labelOf, type WantedLeaf } from '../pki/signer/request.ts'
 import type { PkiStore } from '../pki/store.ts'
 
@@ -34,17 +34,11 @@ export function signerDifferences(store: PkiStore | undefined): ErrorFacts[] {
     const used = `"${store.ca(store.generation, 'server').subject}"${kinds(store.signerCa()?.kinds)}`
     const named =
       signer === undefined ? 'no signer' : `"${issuingCaOf(signer).certificate.subject}"${kinds(signer.for)}`
-    const isRetired =
-      store.authorities.some(
-        ({ generation, certificate }) => generation < store.generation && isSignerOf(signer, certificate),
-      ) && !isSignerOf(signer, store.ca(store.generation, 'server'))
     return [
       {
         code: 'signer-differs',
         message: `the cluster uses the CA ${used}, but the inventory names ${named === used ? 'another certificate of this name' : named}`,
-        next: isRetired
-          ? 'the cluster has retired that CA, and a move back would admit its certificates again: set tls.signer to the CA in use'
-          : `move the cluster to the CA of the inventory, without downtime: ${suggest`rotate-certs --ca`}`,
+        next: store.signing.adviceOnOtherCa,
       },
     ]
   })

@@ -59,6 +59,15 @@ export class Signing {
     return this.signer !== undefined && this.signer.signWith === undefined && this.signer.unusable === undefined
   }
 
+  /** The advice if the inventory names another CA than the one in use. An old file may name one that was retired. */
+  get adviceOnOtherCa(): string {
+    const { authorities, state } = this.#storage.contents()
+    const named = authorities.findLast(({ certificate }) => isSignerOf(this.signer, certificate))
+    return named !== undefined && named.generation < state.ca.issues
+      ? 'the cluster has retired that CA, and a move back would admit its certificates again: get the newer inventory'
+      : `move the cluster to the CA of the inventory, without downtime: ${suggest`rotate-certs --ca`}`
+  }
+
   /** The stored requests for the CA of the inventory, the oldest first. */
   get pending(): PendingRequest[] {
     const { requests = [] } = this.#storage.contents().state
@@ -140,7 +149,7 @@ export class Signing {
   }
 
   #lacking<T extends WantedLeaf>(all: readonly T[], ca: SignerCa): T[] {
-    if (all.length > 0) refuseUnusable(this.signer, ca, all, this.#tolerates)
+    if (all.length > 0) refuseUnusable(this, ca, all, this.#tolerates)
     return all.filter((wanted) => this.#waiting(wanted, ca) === undefined)
   }
 
@@ -195,7 +204,7 @@ function isStale({ since }: PendingRequest): boolean {
 
 /** Refuses before a request is made, as a person would learn of it only from the answer. */
 function refuseUnusable(
-  signer: Signer | undefined,
+  { signer, adviceOnOtherCa }: Signing,
   { certificate, kinds = [] }: SignerCa,
   all: readonly WantedLeaf[],
   tolerates: Tolerates,
@@ -208,10 +217,7 @@ function refuseUnusable(
     throw refusedError({
       code: 'signer-differs',
       message: `no certificate for ${all.map(labelOf).join(', ')}: the cluster uses the CA "${subject}", but the inventory names ${named === undefined ? 'no signer' : `"${named.certificate.subject}"`}`,
-      next: [
-        `move the cluster to the CA of the inventory: ${suggest`rotate-certs --ca`}`,
-        'or set tls.signer to the CA in use',
-      ],
+      next: [adviceOnOtherCa, 'or set tls.signer to the CA in use'],
     })
   const usages = [...new Set(all.flatMap((wanted) => requestedOf(wanted, kinds).usages))]
   const [reason] = [

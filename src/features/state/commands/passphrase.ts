@@ -56,7 +56,7 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
         })
       await replica.key()
       const state = await replica.store(hosts, appliedNow(own, replica.base.inventory), key)
-      await local.update(agreement(own))
+      await local.update(agreement(state.inventory))
       return state
     })
     const [changed, others] = [true, false].map((has) =>

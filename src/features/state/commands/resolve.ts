@@ -101,7 +101,7 @@ export async function resolveFork(
     ...(locked.length === 0
       ? []
       : [
-          `The state on ${locked.join(', ')} has another passphrase, and is replaced unread. It stays there as ${sharedStatePath(cluster)}.unread-ID.`,
+          `The state on ${locked.join(', ')} has another passphrase, and is replaced unread: its revocations are lost. It stays there as ${sharedStatePath(cluster)}.unread-ID.`,
           'If an administrator has changed the passphrase, this undoes that change, and everyone with the old one can open the state again.',
         ]),
     ...(key === undefined ? ['Your passphrase becomes the new one, and your inventory is stored with it.'] : []),

@@ -21,7 +21,7 @@ export interface Position {
   /** Set while changes since `base` have reached no host and no client, or are only a half-finished fetch. They can then be dropped. */
   busy?: 'run' | 'fetch' | undefined
   /** The applied inventory that was this controller's too: its `meaningOf` and `sharedValues`, and the `spellingOf` the local files then. */
-  agreed?: { meaning: string; spelling: string; values?: Record<string, unknown> } | undefined
+  agreed?: { meaning: string; spelling: string; values?: Record<string, unknown>; at?: string } | undefined
 }
 
 /** The controller's copy of the state: its files, and their position. The position is in `pki/` too, so that both are copied together. */

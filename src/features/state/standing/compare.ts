@@ -32,13 +32,17 @@ export function outdatedOf({ base, agreed }: Position, written: WrittenInventory
   if (isDeepStrictEqual(ours, theirs)) return undefined
   // Earlier releases have noted only the digest, and have stored no CA.
   const noted = [applied, own].find((each) => meaningOf(each) === agreed?.meaning)
-  if (noted === applied && base.inventory.signerCa === undefined) return undefined
+  const lacksCa = signerIn(applied.value) !== undefined && base.inventory.signerCa === undefined
+  if (noted === applied && lacksCa) return undefined
   const common = agreed?.values ?? (noted && sharedValues(noted))
   const values = common === undefined ? theirs : merged(common, theirs, ours)
-  if (isDeepStrictEqual(values, ours)) return undefined
+  const isEarlier = applied.earlier?.includes(digestOfValues(ours)) === true
+  // What looks like an edit may be a change from the repository that its author has applied and reverted since.
+  const wasReverted = isEarlier && agreed?.at !== undefined && agreed.at !== applied.at
+  if (isDeepStrictEqual(values, ours) && !wasReverted) return undefined
   const unedited = { own, applied, values: theirs, canUpdate: true }
   if (isDeepStrictEqual(common, ours)) return { ...unedited, difference: 'old' }
-  if (applied.earlier?.includes(digestOfValues(ours)) === true) return { ...unedited, difference: 'earlier' }
+  if (isEarlier) return { ...unedited, difference: 'earlier' }
   if (common === undefined) return { ...unedited, difference: 'unknown', canUpdate: false }
   const canUpdate = isDeepStrictEqual(values, merged(common, ours, theirs))
   return { own, applied, values, canUpdate, difference: 'old and edited' }
@@ -69,17 +73,17 @@ export function isApplied(applied: WrittenInventory, own: WrittenInventory): boo
 }
 
 /** The note that the local inventory has all of the applied one. Later differences are judged from here. */
-export function agreement(applied: WrittenInventory, own = applied): Position {
+export function agreement(applied: AppliedInventory, own: WrittenInventory = applied): Position {
   const values = sharedValues(withCaOf(own, applied))
-  return { agreed: { meaning: meaningOf(applied), spelling: spellingOf(own), values } }
+  return { agreed: { meaning: meaningOf(applied), spelling: spellingOf(own), values, at: applied.at } }
 }
 
 export async function noteIfApplied(local: LocalCopy, own: WrittenInventory): Promise<void> {
   const { base, agreed } = local.position()
   if (base === undefined || !isApplied(base.inventory, own) || local.isInUse()) return
-  const noted = agreement(base.inventory, own)
+  if (agreed?.at === base.inventory.at) return
   // Without this note, the user is only asked once more.
-  if (!isDeepStrictEqual(noted.agreed?.values, agreed?.values)) await local.update(noted).catch(() => {})
+  await local.update(agreement(base.inventory, own)).catch(() => {})
 }
 
 /** A file that one side could not read counts as the same, if both name it alike. */

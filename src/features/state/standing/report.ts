@@ -39,7 +39,10 @@ export function updateAdvice(outdated: Outdated, file: string): string[] {
 export function warnIfOutdated(emit: Emit, { outdated, conduct, written }: Standing): void {
   if (outdated === undefined) return
   const message = `${appliedText(outdated)}; this command uses ${conduct === 'own' ? 'your file' : 'its values'}`
-  emit({ type: 'warning', code: 'inventory-outdated', message, next: updateAdvice(outdated, written.file) })
+  const next = updateAdvice(outdated, written.file)
+  if (outdated.difference === 'earlier' && conduct !== 'own')
+    next.push('if your file is a revert that this command must use, update it and then check it out again')
+  emit({ type: 'warning', code: 'inventory-outdated', message, next })
 }
 
 export function updateFirst(outdated: Outdated, file: string): DeployError {

@@ -46,7 +46,7 @@ export function forController(shared: Values, ownValues: Values, otherValues: Va
   const [whole, own, other] = [typed(shared), typed(ownValues), typed(otherValues)]
   const nodes = Object.entries(whole.nodes).map(([name, node]): [string, object] => [
     name,
-    { ...node, ssh: loginOf(node, own.nodes[name], other.nodes[name]) },
+    { ...node, ssh: loginOf(node, own.nodes[name] ?? { ssh: commonLogin(own) }, other.nodes[name]) },
   ])
   replaceSecrets(whole, (path) =>
     [own, other].map((each) => lookUp(path, each).value).find((source) => source !== undefined && source !== 'keep'),
@@ -77,6 +77,14 @@ function loginOf(node: NodeOptions, own: NodeOptions | undefined, other: NodeOpt
   if (addressOf(node) === addressOf(own)) return own?.ssh
   const ssh = { ...own?.ssh, host: other?.ssh?.host, port: other?.ssh?.port }
   return JSON.stringify(ssh) === '{}' ? undefined : ssh
+}
+
+/** For a new node, if the inventory sets its logins node by node. */
+function commonLogin({ nodes }: Inventory): Values {
+  const [first = {}, ...others] = Object.values(nodes).map(({ ssh }): Values => ({ ...ssh }))
+  const isCommon = ([key, value]: [string, unknown]): boolean =>
+    others.every((each) => isDeepStrictEqual(each[key], value))
+  return Object.fromEntries(Object.entries(first).filter(isCommon))
 }
 
 function isForOneRelease(binaries: unknown): boolean {

@@ -109,3 +109,17 @@ test('logins and sources of secrets stay those of this controller', async () => 
   expect([outdated?.difference, cluster.nodes[3]?.ssh]).toMatchObject(['old', { user: 'ben', port: 2222 }])
   expect(JSON.stringify(cluster)).not.toMatch(/\bana\b/)
 })
+
+test('a change from the repository that its author has reverted is no local edit', async () => {
+  const { written } = await team([...history, json(value)], json(newer))
+  expect((await standingOf(written, 'up')).outdated?.difference).toBe('earlier')
+})
+
+test('a new node gets the login that all other nodes have', async () => {
+  const nodes = Object.fromEntries(
+    Object.entries(value.nodes).map(([name, node]) => [name, { ...node, ssh: { user: 'ben' } }]),
+  )
+  const added = { ...value, nodes: { ...value.nodes, node4: { address: '192.0.2.4' } } }
+  const { written } = await team([json(value), json(added)], json({ ...value, nodes }))
+  expect((await standingOf(written, 'maintain')).cluster.nodes[3]?.ssh.user).toBe('ben')
+})

@@ -1,10 +1,11 @@
 import { writeFileSync } from 'node:fs'
 import type { RunEvent } from '../../../../src/engine/events.ts'
-import { writtenInventory, type WrittenInventory } from '../../../../src/features/state/inventory.ts'
+import { writtenInventory, type AppliedInventory } from '../../../../src/features/state/inventory.ts'
 import { appliedNow } from '../../../../src/features/state/run/parts.ts'
 import { agreement } from '../../../../src/features/state/standing/compare.ts'
 import { loadInventory } from '../../../../src/inventory/load.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
+import type { Session } from '../../../../src/session/session.ts'
 import { createAsk } from '../../../../src/ui/ask.ts'
 import { Controller, hostNames, twoControllers } from './controllers.ts'
 
@@ -14,13 +15,13 @@ export type Sources = Record<string, string>
 /** Ana applies the inventories in turn. Ben has `own`, and with `hadFirst`, his directory was up to date with the first one. */
 export async function team(applied: readonly Sources[], own: Sources, hadFirst = true) {
   const { ana, ben } = await twoControllers()
-  let first: WrittenInventory | undefined
+  let first: AppliedInventory | undefined
   for (const sources of applied) {
     // Node.js loads each path only once.
     const inventory = writtenInventory(await loaded(new Controller(new Map()), sources))
     const replica = ana.connect()
-    await replica.store(hostNames, appliedNow(inventory, replica.base?.inventory))
-    first ??= inventory
+    const state = await replica.store(hostNames, appliedNow(inventory, replica.base?.inventory))
+    first ??= state.inventory
   }
   await ben.fetch()
   if (hadFirst && first !== undefined) await ben.local.update(agreement(first))
@@ -32,7 +33,7 @@ export function json(values: object): Sources {
 }
 
 /** A run without a terminal, with these options. */
-export function dialog(...flags: string[]) {
+export function dialog(...flags: string[]): Pick<Session, 'signal' | 'ask' | 'emit'> & { events: RunEvent[] } {
   const { signal } = new AbortController()
   const events: RunEvent[] = []
   const ask = createAsk({ given: new Set(flags), signal, aside: (work) => work(), isUnattended: true })
