@@ -77,7 +77,7 @@ test('up prints the change-ip command for an address that was edited by hand, an
   // known_hosts has no key for this address yet.
   const up = await site.run(['up', '--accept-new-host-keys'])
   expect(up.code, up.stdout).toBe(3)
-  const line = new RegExp(`etcd-deploy (change-ip node2 ${other})$`, 'm').exec(problemText(up))?.[1]
+  const line = new RegExp(`etcd-deploy (change-ip node2 ${other}) -i ${site.file}$`, 'm').exec(problemText(up))?.[1]
   expect(line, problemText(up)).toBeDefined()
   const run = await site.run([...(line ?? '').split(' '), '--yes', '--no-snapshot'])
   expect(run.code, run.stdout + run.stderr).toBe(0)

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { administratorAtHost } from '../../../src/base/own-user.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { difference, lockIsFree, listFiles, temporaryIn } from '../kill/leftovers.ts'
@@ -61,7 +62,7 @@ test('of two simultaneous controllers one is refused, and its message names the 
   first.signal('SIGCONT')
   expect(refused.code, eventText(refused)).toBe(3)
   expect(problemText(refused)).toMatch(
-    /another run is changing this cluster[^]*held by \w+@\S+, etcd-deploy up, since 20/,
+    new RegExp(`another run is changing this cluster[^]*held by ${administratorAtHost()}, etcd-deploy up, since 20`),
   )
   expect(summaryOf(refused)).toMatchObject({ changed: [], restarted: [] })
   const done = await first.ended

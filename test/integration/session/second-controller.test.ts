@@ -120,7 +120,8 @@ async function expectClaimed(command: string[]): Promise<void> {
 }
 
 async function finishAsPrinted(words: string): Promise<void> {
-  expect((await statusOf(site)).operation).toMatchObject({ finish: `etcd-deploy ${words}`, claimed: true })
+  const finish = `etcd-deploy ${words} -i ${site.file}`
+  expect((await statusOf(site)).operation).toMatchObject({ finish, claimed: true })
   await expectDone(site.run([...words.split(' '), '--yes']))
   expect((await statusOf(site)).operation).toBeNull()
 }
