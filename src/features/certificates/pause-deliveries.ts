@@ -1,5 +1,5 @@
 import { refusedError, usageError } from '../../base/errors.ts'
-import { quoteFileName } from '../../base/quote.ts'
+import { storedSuggestion, suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { Session } from '../../session/session.ts'
 import { afterRun, excusedMachines, type AfterRunOptions } from '../../session/after-run.ts'
@@ -36,13 +36,14 @@ export class PauseDeliveries {
     if (!this.isHeld) return
     const names = this.#holding.join(', ')
     const all = [...excusedMachines(this.#options), ...this.#holding]
+    const without = suggest`${storedSuggestion(resume)} --without ${all.join(',')}`
     throw refusedError({
       host: names,
       message: `${operation} stays paused: the delivery has failed, and the next stage would lock out the clients on ${names}`,
       tried: 'deliver the client certificates before the next stage',
       next: [
         `fix the error of the delivery, then: ${resume}`,
-        `or continue although these clients may fail: ${resume} --without ${all.map(quoteFileName).join(',')}`,
+        `or continue although these clients may fail: ${without}`,
       ],
     })
   }
