@@ -1,5 +1,3 @@
-import { quoteFileName } from '../base/quote.ts'
-
 export interface CommonOptions {
   inventory?: string
   json?: true
@@ -11,12 +9,6 @@ export interface CommonOptions {
 export interface ChangeOptions extends CommonOptions {
   on?: string
   allowDowntime?: true
-}
-
-/** Returns the option for commands that messages suggest. It is empty if the user did not name the inventory either. */
-export function namedInventory({ inventory }: Pick<CommonOptions, 'inventory'>): string {
-  if (inventory === undefined) return ''
-  return ` -i ${quoteFileName(inventory)}`
 }
 
 /** Parses a number of days, such as `30` or `30d`. Returns undefined if it is invalid. */
