@@ -83,7 +83,7 @@ async function fetchAndWork(
   // Its requests leave the controller, although it changes no host.
   if (sharedState === 'locked') return keeper.changing(() => work(session))
   if (proves) await keeper.prove()
-  if (proves && kind === 'changes' && keeper.standing.conduct === 'own') await keeper.consentToInventory()
+  if (sharedState === 'proven first' && kind === 'changes') await keeper.consentToInventory()
   return work(session)
 }
 
