@@ -37,7 +37,7 @@ export async function askForOldPassword(session: Asking, user: string, { message
 }
 
 /** Without shared state there is no colleague whose change could be undone, so the answer is always yes. */
-export function answerFor({ cluster, ask }: Omit<Asking, 'emit'>, user: string): boolean | undefined {
+function answerFor({ cluster, ask }: Omit<Asking, 'emit'>, user: string): boolean | undefined {
   return cluster.state === undefined ? true : answers.get(ask)?.get(user)
 }
 

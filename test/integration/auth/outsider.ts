@@ -34,9 +34,13 @@ export function pollAsOutsider(hosts: readonly NodeName[], tls: Tls, passwords: 
     stop: () => end.abort(),
     async expectNeverServed() {
       const enough = refusals + hosts.length
-      await expect.poll(() => served.size > 0 || refusals > enough, { timeout: 60_000 }).toBe(true)
+      const isDecided = (): boolean => served.size > 0 || refusals > enough
+      // The fault tests run without vitest's runner, which `expect.poll` needs.
+      const deadline = Date.now() + 60_000
+      while (!isDecided() && Date.now() < deadline) await sleep(50)
       end.abort()
       expect([...served]).toEqual([])
+      expect(refusals, 'the refusals of the members').toBeGreaterThan(enough)
     },
   }
 }

@@ -2,8 +2,6 @@ import type { Permission } from '../../../etcd/snapshot/auth-store.ts'
 import { accesses } from '../../../inventory/auth-names.ts'
 import type { Keys, RoleOptions } from '../../../inventory/define.ts'
 
-export type Access = (typeof accesses)[number]
-
 export type { Permission }
 
 type Range = Omit<Permission, 'access'>
