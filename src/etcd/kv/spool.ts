@@ -14,6 +14,8 @@ export interface SpooledKey {
 export interface SpoolIndex {
   /** The names are in Latin-1, which keeps every byte and the order of etcd. */
   keys: Map<string, SpooledKey>
+  /** From a snapshot: all values that its history has of the traced key, the oldest first. */
+  trace?: SpooledKey[]
   sizeBytes: number
 }
 

@@ -11,6 +11,7 @@ export interface RangeOrder {
   /** Between threads, a buffer becomes a plain array of bytes. */
   range: { key: Uint8Array; end?: Uint8Array | undefined }
   pattern?: RegExp | undefined
+  traced?: Uint8Array | undefined
   revision: number
   /** The file of a new `KeySpool`. */
   spool: number
@@ -35,6 +36,8 @@ export function spoolRange(read: ReadBytes, sizeBytes: number, order: RangeOrder
       const isDeletion = element.key.length === 18
       if (isDeletion) spool.delete(stored.key)
       else spool.put(stored)
+      const version = order.traced && stored.key.equals(order.traced) && spool.get(stored.key)
+      if (version) (spool.index.trace ??= []).push(version)
     })
   return spool.index
 }

@@ -1,3 +1,4 @@
+import { refusedError } from '../../../base/errors.ts'
 import type { KeySpool } from '../../../etcd/kv/spool.ts'
 import { countText } from '../../../ui/units.ts'
 import { leaveOut, type Reason } from '../restore/left-out.ts'
@@ -81,12 +82,25 @@ async function judge(held: readonly Held[], arranging: Arranging): Promise<Map<H
   const outside: Outside = { kv: member.kv, root, isWritten: (key) => keys.has(key.toString('latin1')) }
 
   omit('recreated', addressesOfServices(puts))
-  omit('inhabited', inhabitedNamespaces(held, now, outside))
+  omit(
+    'bound',
+    held.filter((item) => releasesVolume(item, now)),
+  )
+  for (const { key } of reasons.keys()) keys.delete(key.toString('latin1'))
+  const inhabited = inhabitedNamespaces(held, now, outside)
+  if (inhabited.length > 0 && namespace !== undefined)
+    throw refusedError({
+      message: `the namespace ${namespace} is in use, so only a part of its objects would be deleted`,
+      next: `to remove all of it: kubectl delete namespace ${namespace}`,
+    })
+  omit('inhabited', inhabited)
   if (!arranging.allowsUndecryptable) omit('undecryptable', await undecryptable(outside, left()))
   const unproven = new Set(
     [...reasons].filter(([, reason]) => reason === 'undecryptable').map(([item]) => unprovenText(item)),
   )
   caution([...unproven])
+  if (unproven.size > 0)
+    caution(['decide on --allow-undecryptable now: operators may replace a missing Secret with a new one'])
   const taken = await takenServices(outside, left())
   caution([...taken.values()])
   const marked = left().filter(({ object }) => object?.markedMs !== undefined)
@@ -104,9 +118,22 @@ async function judge(held: readonly Held[], arranging: Arranging): Promise<Map<H
       ),
     )
   }
+  caution(
+    left().flatMap(({ name, object }) =>
+      object?.isRunning === true ? `the Job ${shown(name)} had not ended then, so it runs again` : [],
+    ),
+  )
   caution(await missingDefinitions(outside, left()))
   caution(await lostVolumes(outside, left()))
   return reasons
+}
+
+/** Kubernetes releases a volume if its claim disappears or gets another UID, even while a Pod uses it. */
+function releasesVolume({ resource, key, isDeletion, object }: Held, now: KeySpool): boolean {
+  const value = resource === 'persistentvolumeclaims' ? now.valueOfKey(key) : undefined
+  if (value === undefined) return false
+  const present = storedObject(value)
+  return present === undefined || (Boolean(present.volume) && (isDeletion || present.uid !== object?.uid))
 }
 
 /** Without their namespace, the remaining objects could not be changed any more, and their Pods would keep running. */

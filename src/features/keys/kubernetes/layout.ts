@@ -42,6 +42,7 @@ export function namespaceKeys(root: string, namespace: string): Keys {
       `^.{${root.length}}(?:namespaces/${namespace}|(?:${resourcePattern})/${namespace}/[^/]+)$`,
       's',
     ),
+    traced: keyAt(root, `namespaces/${namespace}`),
     async narrow(kv, revision): Promise<KeyRange[]> {
       const resources = await namespacedResources(kv, root, revision)
       const inside = resources.map((resource) => prefixRange(keyAt(root, `${resource}/${namespace}/`)))

@@ -45,7 +45,9 @@ export function leaveOutOrphans<T extends Item>(
       return false
     }
     const owners = item.object?.owners ?? []
-    if (owners.length > 0 && owners.every(isGone)) reasons.set(item, 'orphaned')
+    if (owners.length === 0 || !owners.every(isGone)) continue
+    const isReplaced = owners.some((owner) => owner.kind !== 'Pod' && restored(item, owner).length === 0)
+    reasons.set(item, isReplaced ? 'disowned' : 'orphaned')
   }
   return [...unknown.values()]
 }

@@ -9,8 +9,12 @@ import { deletionsIn, namespaceEvents, type NamespaceEvent } from './deletions.t
 import { keyAt } from './layout.ts'
 import { storedObject } from './stored.ts'
 
-export function findTarget(search: KeySearch, target: Target): Promise<Past> {
-  return target.kind === 'deletion' ? beforeDeletion(search, target.namespace) : findPast(search, target)
+export async function findTarget(search: KeySearch, target: Target): Promise<Past> {
+  if (target.kind === 'deletion') return beforeDeletion(search, target.namespace)
+  const past = await findPast(search, target)
+  if (target.kind !== 'from' || target.revision !== undefined) return past
+  const revision = beforeMarkIn(past)
+  return revision === undefined ? past : findPast(search, { ...target, revision })
 }
 
 /** Kubernetes would delete each restored object again. */
@@ -52,8 +56,14 @@ async function beforeDeletion(search: KeySearch, namespace: string): Promise<Pas
   const { session, member } = search
   const state = await presentState(search, namespace)
   if (state === 'active' || state === 'encrypted') throw await existsError(search, namespace)
-  let upTo = Infinity
+  let [upTo, spans] = [Infinity, 0]
   for await (const { events, unknownTo } of searchBack(search, namespace, member.revision)) {
+    if (spans++ === 0 && events.length === 0)
+      session.emit({
+        type: 'note',
+        message: `no recent change is of the namespace ${namespace}, so all older data is searched; check its name and --etcd-prefix meanwhile`,
+        lines: [],
+      })
     // The namespace is gone, so its latest deletion is among the unknown revisions.
     if (events.at(-1)?.state === 'active') break
     const [latest, ...earlier] = deletionsIn(events).toReversed()
@@ -87,7 +97,15 @@ async function lastSaved(search: KeySearch, namespace: string, upTo: number): Pr
       if (revision > upTo || tried.has(revision)) continue
       tried.add(revision)
       const past = await atRevision(search, revision)
-      if (past === undefined || !isActive(search, namespace, past)) continue
+      if (past === undefined) continue
+      if (!isActive(search, namespace, past)) {
+        const beforeMark = beforeMarkIn(past)
+        const exact = beforeMark === undefined ? undefined : await atRevision(search, beforeMark)
+        if (exact === undefined) continue
+        const message = `the deletion is in the history of the backup ${backup.name}, which is ${spanText(Date.now() - Date.parse(backup.time))} old`
+        search.session.emit({ type: 'note', message, lines: [] })
+        return exact
+      }
       const timeMs = timeOfEnd(journal.segments, revision) ?? Date.parse(backup.time)
       search.session.emit({
         type: 'warning',
@@ -104,6 +122,14 @@ async function lastSaved(search: KeySearch, namespace: string, upTo: number): Pr
       'if you have a snapshot, add --from FILE',
     ],
   })
+}
+
+/** A snapshot that was saved soon after the deletion still has the state before it. */
+function beforeMarkIn({ spool }: Past): number | undefined {
+  const { trace = [] } = spool.index
+  const active = trace.findLastIndex((version) => stateOf(spool.value(version)) === 'active')
+  const mark = active === -1 ? undefined : trace[active + 1]
+  return mark && mark.modRevision - 1
 }
 
 async function existsError(search: KeySearch, namespace: string): Promise<DeployError> {

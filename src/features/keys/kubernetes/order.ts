@@ -72,7 +72,8 @@ function phaseOf({ resource, object }: Item, isOwner: boolean): number {
   // Kubernetes releases a volume whose claim is missing, and may delete its data.
   if (resource === 'persistentvolumes' || resource === 'ipaddresses') return 4
   if (object !== undefined) return 0
-  return isOwner || resource === 'serviceaccounts' ? 1 : 3
+  // An encrypted owner may itself belong to another encrypted object, but hardly to a Secret or a ConfigMap.
+  return isOwner || (resource !== 'secrets' && resource !== 'configmaps') ? 1 : 3
 }
 
 export const definitions = 'apiextensions.k8s.io/customresourcedefinitions'
@@ -84,5 +85,6 @@ function rankOf({ resource, object }: Item, isOwner: boolean): number {
   if (resource === definitions || resource === 'serviceaccounts') return 0
   const isCustom = resource.includes('.')
   if (object !== undefined) return isOwner || isCustom || workloads.has(resource) ? 2 : 1
-  return isCustom ? 1 : workloads.has(resource) ? 2 : 4 + usuallyOwned.indexOf(resource)
+  if (isCustom) return isOwner ? 2 : 1
+  return workloads.has(resource) ? 3 : 5 + usuallyOwned.indexOf(resource)
 }

@@ -19,6 +19,8 @@ export interface StoredObject extends Reference, Details {
 interface Details {
   /** Of a Namespace: its controller has begun to delete the content. */
   hasConditions?: boolean
+  /** Of a Job: it has neither ended nor been suspended. */
+  isRunning?: boolean
   /** Of a Service: the addresses and node ports that no other Service may have. */
   allocated?: string[]
   hasSelector?: boolean
@@ -56,7 +58,7 @@ function objectOf(type: Fields, object: Fields): StoredObject | undefined {
   const owners = metadata
     .parts(13, 'ownerReferences')
     .map((owner) => ({ kind: owner.text(1, 'kind'), name: owner.text(3, 'name'), uid: owner.text(4, 'uid') }))
-  const details = apiVersion === 'v1' ? detailsOf(kind, object) : {}
+  const details = apiVersion === 'v1' || apiVersion === 'batch/v1' ? detailsOf(kind, object) : {}
   if (kind === 'Secret') owners.push(...accountOfToken(metadata.map(12, 'annotations')))
   return { kind, name, namespace, uid, owners, markedMs: metadata.timeMs(9, 'deletionTimestamp'), ...details }
 }
@@ -69,6 +71,7 @@ function accountOfToken(annotations: ReadonlyMap<string, string>): Reference[] {
 
 function detailsOf(kind: string, object: Fields): Details {
   if (kind === 'Namespace') return { hasConditions: object.part(3, 'status').parts(2, 'conditions').length > 0 }
+  if (kind === 'Job') return { isRunning: object.part(3, 'status').parts(1, 'conditions').length === 0 }
   if (kind === 'PersistentVolumeClaim') return { volume: object.part(2, 'spec').text(3, 'volumeName') }
   if (kind === 'PersistentVolume') return { claimUid: object.part(2, 'spec').part(4, 'claimRef').text(4, 'uid') }
   if (kind !== 'Service') return {}

@@ -1,4 +1,4 @@
-import { refusedError } from '../../../base/errors.ts'
+import { DeployError, refusedError } from '../../../base/errors.ts'
 import { suggest } from '../../../base/suggest.ts'
 import { task } from '../../../engine/task.ts'
 import type { KvClient } from '../../../etcd/kv/client.ts'
@@ -84,7 +84,12 @@ export async function readEvents(
   for (const span of journal.spans.toSorted((a, b) => a.from - b.from)) {
     const to = Math.min(span.to, wanted.to)
     await fromHistory(Math.min(span.from - 1, to))
-    if (next <= to) await take(journal.events(next, to))
+    if (next <= to)
+      await take(journal.events(next, to)).catch(async (error: unknown) => {
+        // The history may still have the revisions of a damaged segment.
+        if (!(error instanceof DeployError && error.code === 'journal-gap' && (await isKept(kv, next)))) throw error
+        await fromHistory(to)
+      })
     next = Math.max(next, to + 1)
   }
   await fromHistory(wanted.to)

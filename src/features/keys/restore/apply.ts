@@ -100,6 +100,7 @@ export function reportResult(
       message: `left out: ${keysText(leftOut.undecryptable)} that kube-apiserver may be unable to decrypt`,
       next: [
         `if each kube-apiserver has the provider and key of that time: ${suggest`${again} --allow-undecryptable`}`,
+        'if a controller has replaced one meanwhile, restore that key with --exact --overwrite too',
       ],
     })
   if (leftOut.taken > 0)
@@ -111,8 +112,8 @@ export function reportResult(
     })
   const json: KeysRestoredJson = { v: 1, type: 'keys-restored', ...result, leftOut, leftOutKeys }
   if (options.json === true) session.answer(`${JSON.stringify(json)}\n`)
-  const missing = result.conflicts.length + result.deletedAgain.length + leftOut.undecryptable + leftOut.taken
-  return missing === 0 ? exitCode.done : exitCode.differs
+  const withheld = leftOut.undecryptable + leftOut.taken + leftOut.disowned + leftOut.bound
+  return result.conflicts.length + result.deletedAgain.length + withheld === 0 ? exitCode.done : exitCode.differs
 }
 
 /** The time that clients get to react to the restored keys. */

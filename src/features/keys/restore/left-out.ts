@@ -17,6 +17,10 @@ export interface LeftOut {
   terminating: number
   /** Their owners do not come back. */
   orphaned: number
+  /** Their owners were created again, with another UID. */
+  disowned: number
+  /** Present claims that would lose their volume. */
+  bound: number
   /** They need `--allow-undecryptable`. */
   undecryptable: number
   /** Services whose address or node port another one has now. */
@@ -40,7 +44,9 @@ const texts: Record<Reason, string> = {
   rewritten: 'written again after that restore',
   recreated: 'that Kubernetes creates again',
   terminating: 'whose deletion had already begun; an earlier moment has such keys',
-  orphaned: 'whose owner is left out or was replaced, as Kubernetes deletes such keys',
+  orphaned: 'whose owner is left out, as Kubernetes deletes such keys',
+  disowned: 'whose owner was created again; delete the new owner first, or reset it with --overwrite',
+  bound: 'of a claim that has a volume now, which Kubernetes might delete; to accept that, use kubectl delete first',
   undecryptable: 'that kube-apiserver may be unable to decrypt; --allow-undecryptable writes such keys',
   taken: 'whose address or port is taken; create such a Service again, or delete the other one first',
   inhabited: 'of a namespace that still has objects; kubectl delete namespace removes both',

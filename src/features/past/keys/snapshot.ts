@@ -76,7 +76,7 @@ export async function readBackup(
 async function readSnapshot(
   path: string,
   source: { kind: 'file' | 'backup'; name: string; revision: number | undefined },
-  { range, pattern, newSpool }: Reading,
+  { range, pattern, traced, newSpool }: Reading,
   options: ReadOptions,
 ): Promise<Past> {
   const { revision: lastChange, totalSizeBytes: sizeBytes } = await snapshotStatus(path, options)
@@ -92,7 +92,7 @@ async function readSnapshot(
         exitCode: exitCode.refused,
       })
     const spool = newSpool()
-    const input = { descriptor, sizeBytes, range: { range, pattern, revision, spool: spool.descriptor } }
+    const input = { descriptor, sizeBytes, range: { range, pattern, traced, revision, spool: spool.descriptor } }
     spool.index = await runJob('range', input, { signal: options.signal })
     return {
       source: { ...source, revision, knownAt: null },

@@ -12,6 +12,8 @@ import { KeySpool } from '../../../etcd/kv/spool.ts'
 export type NewSpool = () => KeySpool
 
 export interface Keys extends KeySet {
+  /** One of the keys, whose earlier values in a snapshot are wanted too. */
+  traced?: Buffer
   /** Finds smaller ranges that have all these keys at a revision, so that the member need not send the others. */
   narrow?: (kv: KvClient, revision: number) => Promise<KeyRange[]>
 }

@@ -194,12 +194,45 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
     await expect(plan()).rejects.toMatchObject({ code: 'namespace-not-found' })
   })
 
-  test('an undo keeps a namespace in which objects stay', async () => {
+  test('an undo does not delete a part of a namespace that is in use', async () => {
     await put('configmaps/shop/a', 'ConfigMap')
     await deleteKeys(kv, root)
     const { file } = await plan()
     await writeSteps(file, { kv, limits: { operations: 1, requestBytes: 1e6 }, signal, onProgress() {} })
     await put('pods/shop/new', 'Pod')
-    expect(await plan({ undo: file.path })).toMatchObject({ paths: ['configmaps/shop/a'], leftOut: { inhabited: 1 } })
+    await expect(plan({ undo: file.path })).rejects.toMatchObject({ exitCode: 3 })
+  })
+
+  test('a snapshot from after the deletion gives the state before the mark', async () => {
+    await put('configmaps/shop/a', 'ConfigMap')
+    await deleteAll()
+    const from = join(etcd.folder, 'after.db')
+    await etcd.etcdctl('snapshot', 'save', from)
+    expect((await plan({ from })).paths).toEqual(['configmaps/shop/a', 'namespaces/shop'])
+  })
+
+  test('a new claim keeps its volume, and a new owner does not get the old objects', async () => {
+    await put('persistentvolumeclaims/shop/a', 'PersistentVolumeClaim')
+    await put('roles/shop/a', 'Role')
+    const revision = `${await put('configmaps/shop/a', 'ConfigMap', { owner: 'Role/a' })}`
+    await deleteKeys(kv, `${root}configmaps/`)
+    const newer = { metadata: { uid: 'new' }, spec: { volumeName: 'new' } }
+    await put('roles/shop/a', 'Role', newer)
+    for (const name of ['a', 'b']) await put(`persistentvolumeclaims/shop/${name}`, 'PersistentVolumeClaim', newer)
+    expect(await plan({ revision })).toMatchObject({ paths: [], leftOut: { disowned: 1 } })
+    expect(await plan({ revision, overwrite: true, prune: true })).toMatchObject({
+      paths: ['roles/shop/a', 'configmaps/shop/a'],
+      leftOut: { bound: 2 },
+    })
+  })
+
+  test('an encrypted owner comes after the encrypted objects that may own it', async () => {
+    for (const path of ['x.io/pools/shop/a', 'x.io/tops/shop/b']) await encrypt(path, 'key1')
+    await put('statefulsets/shop/a', 'StatefulSet', { owner: 'Pool/a' })
+    await deleteAll()
+    expect((await plan({ allowUndecryptable: true })).paths.slice(0, 2)).toEqual([
+      'x.io/tops/shop/b',
+      'x.io/pools/shop/a',
+    ])
   })
 })
