@@ -36,7 +36,7 @@ export function declareCommand(parent: CommandUnknownOpts, word: string, declara
 
 /** Adds a word that only has further commands, such as `member`. */
 export function declareParent(root: Command, word: string, listed: Listing): Command {
-  const parent = root.command(word).exitOverride() as Command
+  const parent = root.command(word).exitOverride()
   listings.set(parent, listed)
   return parent
 }
