@@ -34,6 +34,7 @@ export function conclude(recording: Recording): DiagnosisJson {
       [...alike.values()].flatMap((cases) => findingOf(facts, cases, jobs)),
       importance,
     ),
+    effects: facts.effects({ fromMs: recording.sinceMs, toMs: recording.untilMs }),
     timeline: timelineOf(
       facts,
       jobs,
@@ -65,6 +66,8 @@ function canCause(culprit: Case, victim: Case): boolean {
   const [isHint, isFirm] = [victim.certainty === 'possible', culprit.certainty !== 'possible']
   if (isHint && !culprit.cause.isLatent && (isFirm || victim.cause === noCause)) return true
   if (victim.cause.victimOf?.includes(culprit.cause.finding) !== true || !(isFirm || isHint)) return false
+  // All members write the same, so a flood does not explain the stall of a single disk.
+  if (victim.cause.finding === 'disk-stall' && culprit.hosts.length === 0) return victim.hosts.length > 1
   const isEverywhere = culprit.hosts.length === 0 || victim.hosts.length === 0
   return isEverywhere || victim.hosts.some((host) => culprit.hosts.includes(host))
 }

@@ -8,7 +8,7 @@ import { belowText } from './wording.ts'
 export function loadOf(facts: Facts): LoadJson {
   const { wal } = facts.recording
   const writers = wal?.now.map((writer) => {
-    const [, group, resource] = /^\/registry\/(?:([^/]+)\/)?([^/]+)\/$/.exec(writer.prefix) ?? []
+    const [, group, resource] = /^\/registry\/(?:services\/|([^/]+)\/)?([^/]+)\/$/.exec(writer.prefix) ?? []
     return {
       client: writer.client ?? null,
       addresses: addressesOf(facts, writer),

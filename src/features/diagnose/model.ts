@@ -10,6 +10,8 @@ export interface DiagnosisJson {
   sampledAt: string
   /** The most important first. */
   findings: FindingJson[]
+  /** In the whole period, also outside of incidents. */
+  effects: Effects
   /** The oldest first. */
   timeline: TimelineEntry[]
   load: LoadJson

@@ -7,7 +7,7 @@ import { bytesText } from '../../ui/units.ts'
 import { isGrave } from './facts.ts'
 import type { DiagnosisJson, FindingJson, LoadJson, TimelineEntry } from './model.ts'
 import { sum } from './numbers.ts'
-import { effectsText, listText, numberText, percent } from './wording.ts'
+import { effectsText, listText, msText, numberText, percent } from './wording.ts'
 
 interface View {
   colors: Colors
@@ -77,7 +77,7 @@ function loadTables({ writers, addresses }: LoadJson, view: View): string[] {
   ]
 }
 
-function examinedText({ hosts, since, until, load }: DiagnosisJson, { colors }: View): string {
+function examinedText({ hosts, since, until, load, effects }: DiagnosisJson, { colors }: View): string {
   const read = hosts.filter((host) => host.read).map(({ name }) => name)
   const lines = numberText(sum(hosts, ({ logLines }) => logLines))
   const gaps = Map.groupBy(
@@ -88,6 +88,7 @@ function examinedText({ hosts, since, until, load }: DiagnosisJson, { colors }: 
   return [
     `Examined ${listText(read) || 'no host'}: ${lines} log lines from ${fullTime(since)} to ${fullTime(until)},`,
     'and a sample of disks, processors, memory, network, clients and databases.',
+    ...(effects.slowestMs > 0 ? [`In all: ${effectsText(effects)}, of up to ${msText(effects.slowestMs)}.`] : []),
     `Not visible: the keys and clients of fast reads${reads}, short connections, and clients behind a proxy.`,
     ...(load.writers === null ? ['The writes by client are unknown, because no WAL could be read.'] : []),
     ...(load.writers !== null && load.writesRead < 0.95

@@ -45,6 +45,7 @@ const messages: readonly (readonly [EventKind, RegExp])[] = [
   ['peer-lost', /^lost (?:the )?TCP streaming connection with (?:remote peer|peer (?<peer>\w+))/],
   ['peer-lost', /^peer (?:(?<peer>\w+) )?became inactive/],
   ['peer-lost', /^(?:prober detected unhealthy status|health check for peer (?<peer>\w+) could not)/],
+  ['peer-lost', /^failed to reach the peer(?: URL|URL\S+ of member (?<peer>\w+))/],
   ['peer-back', /^established (?:a )?TCP streaming connection with (?:remote peer|peer (?<peer>\w+))/],
   ['buffer-full', /^dropped internal [Rr]aft message (?:since sending|to (?<peer>\w+))/],
   ['backup', /^sending database snapshot to client/],
@@ -61,7 +62,7 @@ const messages: readonly (readonly [EventKind, RegExp])[] = [
   ['no-space', /^(?:message exceeded backend quota|applying raft message exceeded backend quota|alarm NOSPACE raised)/],
   ['stop', /^(?:received (?:signal; |\w+ signal, )shutting down|Stopping )/],
   ['start', /^(?:starting an etcd server|etcd Version: )/],
-  ['ready', /^ready to serve client requests/],
+  ['ready', /^(?:ready to serve client requests|published local member)/],
   ['exit', /^\S+: [Mm]ain process exited, code=\w+, status=\d+\/(?<signal>\w+)/],
   ['oom-kill', /^\S+: Failed with result 'oom-kill'/],
   ['no-descriptors', /^http: Accept error: .*too many open files/],
@@ -70,7 +71,7 @@ const messages: readonly (readonly [EventKind, RegExp])[] = [
 /** Parts of the rare messages above, for a search in a log that is too long to read. */
 export const rareMessages = `fdatasync|sync duration|raft.node:|new election|stepped down|MsgTimeoutNow|TCP streaming|\
 database snapshot|scheduled compaction|defragment|WAL segment|shutting down|an etcd server|etcd Version|\
-ready to serve|process exited|oom-kill|backend quota|no space left|lease_revoke`
+ready to serve|published local|process exited|oom-kill|backend quota|no space left|lease_revoke`
 
 function parse(message: string, ofJson: Field, body: string): Parsed[] {
   const error = ofJson('error') ?? ''
@@ -85,7 +86,7 @@ function parse(message: string, ofJson: Field, body: string): Parsed[] {
   if (kind === 'read-work') return [readWork(field, body)]
   if (kind === 'revision')
     return [{ kind, number: numberIn(field('detail'), /^\{read_only:\w+;.*? response_revision:(\d+)/) }]
-  const peer = field('peer') ?? field('remote-peer-id') ?? field('peer-id')
+  const peer = field('peer') ?? field('remote-peer-id') ?? field('peer-id') ?? field('remote-member-id')
   const tookMs = msOf(field('took') ?? field('exceeded-duration') ?? field('clock-drift'))
   // etcd counts the delay of its probe as drift.
   if (kind === 'clock-drift' && (tookMs ?? 0) < 1000 + 8 * (msOf(field('rtt')) ?? 0)) return [{ kind: 'other' }]
@@ -156,7 +157,7 @@ function prefixIn(request: string): string | undefined {
   return key === undefined ? undefined : prefixOf(key)
 }
 
-/** The host cuts long lines, so they are no valid JSON. No value can imitate a field, because its quotes are escaped. */
+/** The host cuts long lines, so they are no valid JSON. No value can imitate a field, as its quotes are escaped. */
 function jsonField(line: string, name: string): string | undefined {
   const at = line.indexOf(`${name === 'level' ? '{' : ','}"${name}":`)
   if (at === -1) return undefined

@@ -55,7 +55,7 @@ export async function readLogs(source: Source, request: LogRequest): Promise<Rea
   const isCut = (counts.log >= mostLines.newest || unfinished.has('log')) && oldestMs > sinceMs
   if (isCut) {
     await read('sampled', Math.min(untilMs, oldestMs), [rareMessages])
-    gaps.push(counts.slices > 0 ? 'log-sampled' : 'log-begins-late')
+    gaps.push(oldestMs > untilMs && counts.slices === 0 ? 'log' : 'log-sampled')
     if (unfinished.has('rare') || counts.rare >= mostLines.sampled) gaps.push('log-searched-partly')
   } else if (counts.older === 0 && oldestMs > sinceMs) gaps.push(oldestMs === Infinity ? 'log' : 'log-begins-late')
   const completeFromMs = gaps.length > 0 ? Math.min(untilMs, oldestMs) : sinceMs

@@ -3,7 +3,8 @@
  * because people publish the result: it never has the last part of a key, and ends before a part that looks like an ID.
  */
 export function prefixOf(key: string): string {
-  const resource = /^\/registry\/(?:[a-z\d-]{1,30}\.[a-z\d.-]{1,35}\/)?[a-z]{1,40}\//.exec(key)
+  const resource =
+    /^\/registry\/(?:[a-z\d-]{1,30}\.[a-z\d.-]{1,35}\/)?(?:services\/(?=endpoints\/))?[a-z]{1,40}\//.exec(key)
   if (resource !== null) return resource[0]
   const [, root = '', ...parts] = /^(\/?)([^/:]*[/:])?([^/:]*[/:])?/.exec(key) ?? []
   const end = parts.findIndex(

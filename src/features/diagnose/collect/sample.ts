@@ -101,7 +101,7 @@ function memberBetween(before: Counters, after: Counters, pid: number): Sample['
   }
 }
 
-/** Sums processes by their service. The counters of a child pass to its parent when it ends, so short ones count too. */
+/** Sums processes by their service. Short ones count too, as a parent inherits the counters of its children. */
 function programsBetween(before: Counters, after: Counters, ownPid: number): Sample['programs'] {
   const pidsIn = (counters: Counters): number[] =>
     [...counters.keys()]

@@ -19,7 +19,7 @@ export interface Source {
 const limitMs = 30_000
 const mostBytes = 32 * 2 ** 20
 
-/** Logs and the WAL hold keys, values and tokens, so this output passes beside sudo, which may record all other output. */
+/** Logs and the WAL hold keys, values and tokens, so this output passes beside sudo, which may record output. */
 export async function readBytes(
   { host, signal: outer }: Source,
   what: string,

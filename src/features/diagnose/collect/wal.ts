@@ -23,7 +23,7 @@ export async function readWal(source: Source, before: Metrics, after: Metrics): 
 
 const text = shellFile(import.meta.url, './wal.sh')
 
-/** The entries after the index `from` up to `to` were written during the sample. In a flood, later ones stand for them. */
+/** The entries after the index `from` up to `to` are those of the sample. In a flood, later ones stand for them. */
 export function writesIn(bytes: Buffer, { from, to, seconds }: Record<'from' | 'to' | 'seconds', number>): Wal {
   const entries = entriesIn(bytes)
   const now = entries.filter(({ index }) => index > from).slice(0, Math.max(0, to - from))

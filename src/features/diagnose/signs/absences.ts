@@ -55,19 +55,24 @@ function absencesOf(facts: Facts, record: HostRecord, isolations: readonly Isola
     .filter((sign) => [host, sign.host].every((name) => during(down.get(name) ?? [], sign, 2000).length === 0))
     .filter((sign) => sign.kind === 'peer-lost' || wasReplaced(sign))
     .filter((sign) => !during(isolations, sign, 5000).some((each) => each.host === sign.host && each.items.length > 3))
-  return bursts(complaints, 12_000).flatMap(({ fromMs, toMs, items }) => {
+  return bursts(complaints, 15_000).flatMap(({ fromMs, toMs, items }) => {
     // The prober repeats its complaint for a while after the return.
     const hasJustReturned = returns.some(({ atMs }) => atMs < fromMs && toMs < atMs + 6000)
     if (hasJustReturned && items.every(({ kind }) => kind === 'peer-lost')) return []
     const back = returns.find(({ atMs }) => atMs >= Math.max(fromMs, toMs - 6000) && atMs < toMs + 40_000)
     const rejoined = own.find(({ kind, atMs }) => kind === 'leader' && atMs >= fromMs && atMs < toMs + 40_000)
     const span = { fromMs, toMs: back?.atMs ?? rejoined?.atMs ?? toMs }
-    if (lengthMs(span) < 500 && !facts.hurts(span)) return []
+    // The others notice late. A request that the member had begun tells the whole time.
+    const held = own.find((sign) => sign.fromMs < fromMs && sign.toMs > span.toMs)
+    if (held !== undefined) Object.assign(span, { fromMs: held.fromMs, toMs: held.toMs })
+    const hasLostConnections = items.some(({ kind }) => kind === 'peer-lost')
+    // A probe that has timed out is a single line, and no new connection follows it.
+    const isProbe = hasLostConnections && back === undefined && during(down.get(host) ?? [], span, 10_000).length === 0
+    if (lengthMs(span) < 500 && !isProbe && !facts.hurts(span)) return []
     const isKnown = record.completeFromMs <= fromMs && !record.gaps.includes('log')
     const meanwhile = own.filter(
       ({ atMs }) => atMs > fromMs - 500 && atMs < span.toMs - Math.min(2500, lengthMs(span) / 2),
     )
-    const hasLostConnections = items.some(({ kind }) => kind === 'peer-lost')
     return [{ ...span, host, hasLostConnections, missedBy: hostsOf(items), own: isKnown ? meanwhile : undefined }]
   })
 }

@@ -21,6 +21,8 @@ export function hintsFromCounter(
   const [ownMs, othersMs] = [lostMs(worst) ?? 0, highest(others, lostMs)]
   if (ownMs < 3000 + 4 * othersMs) return []
   const startedMs = 1000 * (worst.after?.figures.startedAtS ?? 0)
+  // Counters of very different ages cannot be compared.
+  if (1000 * highest(others, ({ after }) => after?.figures.startedAtS) > (startedMs + facts.now.toMs) / 2) return []
   return bursts(facts.trouble.filter(({ host, fromMs }) => host === worst.name && fromMs > startedMs))
     .filter((span) => span.fromMs < facts.now.fromMs && lengthMs(span) >= 3000 && ownMs >= lengthMs(span) / 5)
     .filter(

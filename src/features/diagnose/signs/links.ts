@@ -11,7 +11,7 @@ export function linksIn({ hosts }: Facts): Link[] {
   return hosts.flatMap(({ name, sample }) => sample?.peers.map((each) => ({ ...each, host: name })) ?? [])
 }
 
-/** The hosts that most bad links have in common. Of one link, an end is cleared if it has a good link to a third host. */
+/** The hosts that most bad links have in common. A good link to a third host speaks for an end. */
 export function commonEnds(bad: readonly Ends[], good: readonly Ends[]): string[] {
   const partners = (links: readonly Ends[], name: string): string[] =>
     links.flatMap(({ host, peer }) => (host === name ? [peer] : peer === name ? [host] : []))

@@ -11,7 +11,7 @@ export const hugeReads: Cause = {
   victimOf: ['disk-stall', 'defragmentation', 'host-paused'],
   find(facts) {
     const logged = bursts(facts.signs('slow-request', 'slow-answer', 'read-work').filter(isHuge))
-      .filter(({ items }) => countOf(items) >= 5 || longestMs(items) >= 1000)
+      .filter(({ items }) => countOf(items) >= 20 || longestMs(items) >= 1000)
       .map((burst) => ofLog(burst))
     return logged.some(({ span }) => overlaps(span, facts.now)) ? logged : [...logged, ...ofSample(facts)]
   },

@@ -13,7 +13,8 @@ export const watchers: Cause = {
       // A watch from an old revision is slow for a moment, and all clients watch again after a restart.
       const lag = Math.min(host.before.figures.slowWatchers, slowWatchers) > 0
       const isSettled = facts.now.fromMs - 1000 * startedAtS > 10_000
-      const leak = count >= 20_000 || (isSettled && count >= 2000 && rate(host, 'watchers') >= 20)
+      const leak =
+        (count >= 20_000 && rate(host, 'watchers') >= 1) || (isSettled && count >= 2000 && rate(host, 'watchers') >= 20)
       const fanOut = rate(host, 'watchEvents') >= 10_000 && facts.hurts(facts.now, host.name)
       if (!lag && !leak && !fanOut) return []
       const client = busiest(host, 'queuedBytes') ?? busiest(host, 'sentBytes') ?? busiest(host, 'connections')

@@ -15,7 +15,7 @@ export const compactionStopped: Cause = {
     if (figures === undefined) return []
     const { revision, compacted, compactedAtS, keys, inUseBytes, quotaBytes } = figures
     const history = { revisions: revision - compacted, keys, compactedAtMs: 1000 * compactedAtS }
-    // A member forgets the time of the last compaction when it restarts, and kube-apiserver compacts only every 5 minutes.
+    // A restart loses the time of the last compaction, and kube-apiserver compacts only every 5 minutes.
     const mayCompact =
       facts.recording.compactsItself ||
       ((compacted > 0 || isKubernetes(facts)) && facts.now.toMs - 1000 * figures.startedAtS < 900_000)

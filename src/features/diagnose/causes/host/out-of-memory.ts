@@ -7,14 +7,14 @@ export const outOfMemory: Cause = {
   finding: 'out-of-memory',
   find: (facts) =>
     facts.hosts.flatMap(({ name, sample }) => {
-      const exits = facts.on(name, 'exit')
+      const exits = facts.on(name, 'exit', 'start')
       // The kernel's line may be about another etcd, as in a container.
       const kills = facts
         .signs('oom-kill')
         .filter(
           (sign) =>
             sign.host === name &&
-            (sign.name === undefined || (sign.name === 'etcd' && during(exits, sign, 5000).length > 0)),
+            (sign.name === undefined || (sign.name === 'etcd' && during(exits, sign, 30_000).length > 0)),
         )
       const limitBytes = sample?.etcd?.memoryLimitBytes
       return bursts(kills).map(({ fromMs, toMs }): Suspect => ({

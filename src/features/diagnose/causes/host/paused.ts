@@ -1,39 +1,46 @@
 import type { Cause, Suspect } from '../../cause.ts'
-import type { Facts } from '../../facts.ts'
+import { hostsOf, type Facts } from '../../facts.ts'
+import { ranked } from '../../numbers.ts'
 import { absencesIn, type Absence } from '../../signs/absences.ts'
 import { hangs } from '../../signs/disks.ts'
-import { during, lengthMs, overlaps } from '../../spans.ts'
+import { during, lengthMs, overlaps, type Span } from '../../spans.ts'
 import { listText, msText } from '../../wording.ts'
 
 export const hostPaused: Cause = {
   finding: 'host-paused',
   victimOf: ['cpu-starved', 'memory-pressure', 'disk-slow', 'disk-neighbour', 'packet-loss'],
-  find: (facts) => [
-    ...absencesIn(facts)
-      .filter((absence) => stoodStill(facts, absence))
-      .map((span): Suspect => ({
-        span,
-        hosts: [span.host],
-        certainty: 'likely',
-        message: `${span.host} or its etcd stood still`,
-        evidence: [
-          `${listText(span.missedBy)} missed it for at least ${msText(lengthMs(span))}`,
-          'it logged nothing meanwhile, and did not restart; a member that is only cut off would have complained',
-        ],
-      })),
-    ...facts.hosts
-      .filter(({ sample }) => sample?.etcd?.isSuspended)
-      .map(({ name }): Suspect => ({
-        span: facts.now,
-        hosts: [name],
-        certainty: 'certain',
-        message: `etcd on ${name} is suspended`,
-        evidence: ['a signal has stopped its process; SIGCONT lets it continue'],
-      })),
-  ],
+  find: (facts) => [...missed(facts), ...unnoticed(facts), ...suspended(facts)],
   next: () => [
     'look for a snapshot, a backup or a migration of the virtual machine at that time, and exempt it from those',
   ],
+}
+
+function missed(facts: Facts): Suspect[] {
+  return absencesIn(facts).flatMap((span) => {
+    const line = `${listText(span.missedBy)} got no answer from it`
+    return stoodStill(facts, span) ? suspect(span.host, span, lengthMs(span) < 500 ? 'possible' : 'likely', line) : []
+  })
+}
+
+/** The others log nothing about a follower that is away for some seconds. */
+function unnoticed(facts: Facts): Suspect[] {
+  return facts.incidents.flatMap(({ items }) => {
+    const [worst] = ranked(items, lengthMs)
+    if (worst === undefined || lengthMs(worst) < 3000 || hostsOf(items).length > 1) return []
+    const logged = facts.all.filter(({ atMs }) => atMs > worst.fromMs + 500 && atMs < worst.toMs - 500)
+    if (hostsOf(logged).includes(worst.host)) return []
+    return suspect(worst.host, worst, 'possible', `a request took ${msText(lengthMs(worst))}, and only there`)
+  })
+}
+
+function suspended({ hosts, now }: Facts): Suspect[] {
+  const line = 'a signal has stopped its process; SIGCONT lets it continue'
+  return hosts.flatMap(({ name, sample }) => (sample?.etcd?.isSuspended ? suspect(name, now, 'certain', line) : []))
+}
+
+function suspect(host: string, span: Span, certainty: Suspect['certainty'], line: string): Suspect {
+  const evidence = [line, 'it logged nothing meanwhile, whereas a member that is only cut off complains']
+  return { span, hosts: [host], certainty, message: `${host} or its etcd stood still`, evidence }
 }
 
 function stoodStill(facts: Facts, absence: Absence): boolean {

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest'
+import { conclude, exitCodeOf } from '../../../../src/features/diagnose/conclude.ts'
+import { diagnosisText } from '../../../../src/features/diagnose/text.ts'
+import { noColors } from '../../../../src/ui/colors.ts'
+import { incidents } from '../../../incidents/all.ts'
+import { found, recorded } from './recorded.ts'
+
+test.each(Object.entries(incidents))('the recording %s gives its findings and no other', async (name, incident) => {
+  const recording = await recorded(name)
+  expect(found(recording).toSorted()).toEqual(incident.expected)
+  const diagnosis = conclude(recording)
+  expect(exitCodeOf(diagnosis)).toBe(incident.expected.length === 0 ? 0 : 4)
+  for (const { ongoing } of diagnosis.findings) expect(ongoing).toBe(incident.hasEnded !== true)
+  expect(diagnosisText(diagnosis, { colors: noColors })).not.toMatch(/undefined|NaN|Infinity|null/)
+})
+
+test.each([
+  ['neighbour', ['pg-dump.service']],
+  ['disk-stall', ['pg-dump.service']],
+  ['cpu-quota', ['transcode.service']],
+  ['huge-reads', ['/invoices/paid/', '40,000']],
+  ['write-flood', ['billing', '/invoices/drafts/']],
+  ['ended-flood', ['billing', '/invoices/drafts/']],
+  ['key-leak', ['billing', '/invoices/locks/']],
+  ['logins', ['billing']],
+])('the finding of %s names %j, and not the bystander', async (name, culprits) => {
+  const finding = JSON.stringify(conclude(await recorded(name)).findings[0])
+  for (const culprit of culprits) expect(finding).toContain(culprit)
+  expect(finding).not.toContain('shop')
+})
+
+test('the load of kube-apiserver is shown by resource, with its address', async () => {
+  const [first] = conclude(await recorded('kubernetes')).load.writers ?? []
+  expect(first).toMatchObject({
+    client: 'apiserver',
+    resource: 'configmaps',
+    addresses: [expect.stringMatching(/\.14$/)],
+  })
+})
