@@ -3,7 +3,7 @@ import type { Cluster } from '../inventory/model.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import { usagesOf, type LeafKind } from '../pki/leaf.ts'
 import { sansOf } from '../pki/sans.ts'
-import { chainProblems, forbiddenBy, untolerated, type Rejection } from '../pki/verify-leaf.ts'
+import { chainProblems, forbiddenBy, untolerated, type Rejection } from '../pki/checks/verify-leaf.ts'
 import { leafRequests, neededNames, type NamedRequest } from './certificate-requests.ts'
 import { reachedHosts, type ObservedState } from '../observe/state.ts'
 

@@ -1,7 +1,7 @@
 import { usageError } from '../base/errors.ts'
 import { suggest } from '../base/suggest.ts'
 import type { Cluster, Subject } from '../inventory/model.ts'
-import { ownClient } from '../inventory/rules.ts'
+import { ownClient } from '../inventory/rules/all.ts'
 import type { Certificate } from '../pki/certificate.ts'
 import type { IssueTimes, LeafRequest } from '../pki/leaf.ts'
 import { admittingNames } from './allowed-names.ts'

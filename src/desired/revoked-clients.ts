@@ -1,5 +1,5 @@
 import { newestOf } from '../pki/client-files.ts'
-import { ownClient } from '../inventory/rules.ts'
+import { ownClient } from '../inventory/rules/all.ts'
 import type { LeafKind } from '../pki/leaf.ts'
 import type { PkiStore } from '../pki/store.ts'
 

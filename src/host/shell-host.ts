@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import type { Beside } from './shell/beside-sudo.ts'
+import type { Beside } from './shell/sudo/beside.ts'
 import { readingShell, type Escalation } from './shell/command.ts'
 import { dialThrough } from './shell/dial.ts'
 import type { Connected } from './connected.ts'
@@ -12,8 +12,8 @@ import type { Process } from './shell/process.ts'
 import { runBlocks } from './shell/run.ts'
 import type { Reports, Shell } from './shell/shell.ts'
 import { streamCommand } from './shell/stream.ts'
-import { PasswordWanted, withRules } from './shell/sudo-refusal.ts'
-import { mayAskSudo } from './shell/sudo.ts'
+import { PasswordWanted, withRules } from './shell/sudo/refusal.ts'
+import { mayAskSudo } from './shell/sudo/sudo.ts'
 
 /** The functions that differ between transports. */
 export interface HostMeans {

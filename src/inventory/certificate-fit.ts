@@ -3,7 +3,7 @@ import { checkSettings } from '../etcd/settings/settings.ts'
 import { checkVersion } from '../etcd/releases/versions.ts'
 import { sanProblem } from './address.ts'
 import type { Inventory } from './define.ts'
-import type { InventoryProblem } from './describe.ts'
+import type { InventoryProblem } from './mistakes/describe.ts'
 import { subjectProblem } from './names.ts'
 import type { Partly } from './partly.ts'
 

@@ -11,7 +11,7 @@ import type {
   NodeOptions,
   TimeoutOptions,
 } from './define.ts'
-import { machineName } from './delivery-rules.ts'
+import { machineName } from './rules/deliveries.ts'
 import { intervalS, timeoutMs } from './duration.ts'
 import { endpoint } from './endpoint.ts'
 import { parseJump } from './jump-text.ts'
@@ -36,7 +36,7 @@ import { installedFolders } from './paths/path-rules.ts'
 import { plainOf } from './plain-keys.ts'
 import { secretSource } from './secret-source.ts'
 import { sshTarget, type Surroundings } from './ssh.ts'
-import { signerOf } from './signer-rules.ts'
+import { signerOf } from './rules/signer.ts'
 
 /** Fills in defaults and converts units. The inventory must have passed all checks. */
 export function cluster(inventory: Inventory, warnings: string[], at: Surroundings): Cluster {

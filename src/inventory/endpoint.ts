@@ -1,5 +1,5 @@
 import { listening } from '../etcd/listening.ts'
-import { defaultPorts } from './address-rules.ts'
+import { defaultPorts } from './rules/addresses.ts'
 import { canonicalAddress, isAddress } from './address.ts'
 import type { NodeOptions } from './define.ts'
 import type { ClientEndpoint } from './model.ts'

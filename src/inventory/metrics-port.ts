@@ -2,7 +2,7 @@ import { listenersOf } from '../etcd/listeners.ts'
 import { checkSettings } from '../etcd/settings/settings.ts'
 import { checkVersion } from '../etcd/releases/versions.ts'
 import type { Inventory } from './define.ts'
-import type { InventoryProblem } from './describe.ts'
+import type { InventoryProblem } from './mistakes/describe.ts'
 import { endpoint } from './endpoint.ts'
 import type { Partly } from './partly.ts'
 

@@ -1,5 +1,5 @@
 import type { Inventory } from './define.ts'
-import { describe, lookUp, pathText, type InventoryProblem } from './describe.ts'
+import { describe, lookUp, pathText, type InventoryProblem } from './mistakes/describe.ts'
 import type { Partly } from './partly.ts'
 import { schema } from './schema.ts'
 

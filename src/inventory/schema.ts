@@ -10,7 +10,7 @@ import type { Partly } from './partly.ts'
 import type { Sections } from './plain-keys.ts'
 import { pathPresets } from './paths/path-presets.ts'
 import { accountProblem, dropInProblem, loginProblem, nameProblem, subjectProblem, unitNameProblem } from './names.ts'
-import { signedKinds, signedKindsProblem, signWithProblem } from './signer-rules.ts'
+import { signedKinds, signedKindsProblem, signWithProblem } from './rules/signer.ts'
 
 const text = (problem: (value: string) => string | undefined) => z.string().check(refused(problem))
 const whole = (least: number, most: number, unit: string) =>

@@ -1,4 +1,4 @@
-import { defaultPorts } from './address-rules.ts'
+import { defaultPorts } from './rules/addresses.ts'
 import type { JumpOptions, Jump, SshOptions } from './define.ts'
 import { parseJump } from './jump-text.ts'
 import { localPath } from './paths/local-path.ts'

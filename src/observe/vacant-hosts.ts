@@ -5,7 +5,7 @@ import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, Node } from '../inventory/model.ts'
 import { placeOf } from './identity.ts'
 import { isAt } from './match-members.ts'
-import { hasMemberData } from './member-data.ts'
+import { hasMemberData } from './data/member-data.ts'
 import { matchedMembers } from './members.ts'
 import { reached, type ObservedState, type ReachedHost } from './state.ts'
 

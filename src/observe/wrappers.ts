@@ -1,7 +1,7 @@
 import { possibleWrappers, wrapperFolders, wrapperPath } from '../etcd/layout.ts'
 import type { Cluster } from '../inventory/model.ts'
-import { realPath, restrictionOf } from './mount-options.ts'
-import { managedBy } from './ownership.ts'
+import { realPath, restrictionOf } from './disk/mount-options.ts'
+import { managedBy } from './foreign/ownership.ts'
 import type { ReachedHost } from './state.ts'
 
 /** The paths at which the host should have the wrapper of this tool. Files of other programs are never replaced. */

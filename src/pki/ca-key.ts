@@ -4,7 +4,7 @@ import { Secret } from '../base/secret.ts'
 import { caFiles, loadCaKey, replaceCaKey, type CaPlace, type StorableCa } from './files.ts'
 import type { Files } from './publish.ts'
 import { keyPem, readKey } from './keys.ts'
-import { encryptPkcs8 } from './pbes2.ts'
+import { encryptPkcs8 } from './encoding/pbes2.ts'
 import { wrongPassphrase } from './wrong-passphrase.ts'
 
 /** Called only before something is signed. `make`: nothing is encrypted with the passphrase yet, so a typing error must be noticed. */

@@ -3,7 +3,7 @@ import type { Subject } from '../inventory/model.ts'
 import type { Secret } from '../base/secret.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { keyPem, makeKey, type KeyAlgorithm } from './keys.ts'
-import { library, nameOf, randomSerial, signing, wholeSeconds } from './x509.ts'
+import { library, nameOf, randomSerial, signing, wholeSeconds } from './encoding/x509.ts'
 
 /** A certificate with its private key (PKCS#8, PEM). */
 export interface KeyPair {

@@ -1,8 +1,8 @@
 import { X509Certificate, createPublicKey } from 'node:crypto'
 import { DeployError, exitCode } from '../base/errors.ts'
 import type { Secret } from '../base/secret.ts'
-import { hexOf, sequenceIn, elements, extensionsOf, fieldsOf } from './der.ts'
-import { subjectOf, type DistinguishedName } from './distinguished-name.ts'
+import { hexOf, sequenceIn, elements, extensionsOf, fieldsOf } from './encoding/der.ts'
+import { subjectOf, type DistinguishedName } from './encoding/distinguished-name.ts'
 import { keyAlgorithm, readKey } from './keys.ts'
 import { ipOf, type Sans } from './sans.ts'
 
@@ -30,7 +30,7 @@ export interface Certificate extends Sans {
   usages: string[]
 }
 
-export type { DistinguishedName } from './distinguished-name.ts'
+export type { DistinguishedName } from './encoding/distinguished-name.ts'
 
 /** Reads PEM or DER. Text around PEM is ignored, and of a bundle only the first certificate counts. */
 export function readCertificate(source: string | Uint8Array): Certificate {

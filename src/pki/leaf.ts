@@ -7,8 +7,8 @@ import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { keyPem, makeKey, readKey, type KeyAlgorithm } from './keys.ts'
 import type { Sans } from './sans.ts'
-import { hasNameConstraints, rejectionsOf, untolerated } from './verify-leaf.ts'
-import { library, nameOf, randomSerial, signing, wholeSeconds, type Library } from './x509.ts'
+import { hasNameConstraints, rejectionsOf, untolerated } from './checks/verify-leaf.ts'
+import { library, nameOf, randomSerial, signing, wholeSeconds, type Library } from './encoding/x509.ts'
 
 export type LeafKind = 'server' | 'peer' | 'client'
 

@@ -8,7 +8,7 @@ import { leafKinds, makePeerCa, ownCaTitle } from './authorities.ts'
 import { closedCaFiles, type Passphrase } from './ca-key.ts'
 import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
 import { leavesOf } from './contents.ts'
-import { makeCrl } from './crl.ts'
+import { makeCrl } from './revocation/crl.ts'
 import {
   clusterFolder,
   crlFile,
@@ -21,7 +21,7 @@ import {
   type StorableCa,
 } from './files.ts'
 import { hasCode, publish, type Files } from './publish.ts'
-import { withRevoked } from './revocations.ts'
+import { withRevoked } from './revocation/revocations.ts'
 import {
   firstState,
   readState,

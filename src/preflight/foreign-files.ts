@@ -1,7 +1,7 @@
 import { refusalOn, type Problem } from '../engine/problem.ts'
 import { layoutOf } from '../etcd/layout.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
-import { otherOwnerOf, ownershipOf } from '../observe/ownership.ts'
+import { otherOwnerOf, ownershipOf } from '../observe/foreign/ownership.ts'
 import { areInstalled } from '../desired/installed-binaries.ts'
 import type { ReachedHost } from '../observe/state.ts'
 

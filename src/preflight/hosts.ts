@@ -3,11 +3,11 @@ import { asWarnings, concerns, warningOn, type Problem } from '../engine/problem
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import { authProblems } from './etcd-auth.ts'
 import { clockProblems } from './clocks.ts'
-import { checkForeignTraces } from '../observe/foreign-traces.ts'
+import { checkForeignTraces } from '../observe/foreign/traces.ts'
 import { hasQuorum, mayBeMember } from '../observe/members.ts'
 import { waysWithout } from './lost-host.ts'
 import { networkProblems } from './network.ts'
-import { checkOtherEtcd } from '../observe/other-processes.ts'
+import { checkOtherEtcd } from '../observe/foreign/other-processes.ts'
 import { missingBinaries } from './missing-binaries.ts'
 import { foreignWrapper, pathProblems } from './paths.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
@@ -17,7 +17,7 @@ import { recorderProblems, systemProblems } from './system.ts'
 import { spaceProblems } from './disk-space.ts'
 import { unreachableProblems } from './unreachable.ts'
 import { layoutOf } from '../etcd/layout.ts'
-import { formerConfigOf } from '../observe/ownership.ts'
+import { formerConfigOf } from '../observe/foreign/ownership.ts'
 
 interface Purpose {
   isFormed: boolean

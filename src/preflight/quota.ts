@@ -5,7 +5,7 @@ import { nearlyFull, quotaOf } from '../etcd/quota.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { activeAlarms } from '../observe/active-alarms.ts'
 import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
-import { isStopped, neededBytes, quotaNow } from '../observe/stored-database.ts'
+import { isStopped, neededBytes, quotaNow } from '../observe/data/stored-database.ts'
 
 /**
  * Members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops the writes of the whole

@@ -5,9 +5,9 @@ import { layoutOf } from '../etcd/layout.ts'
 import { unitChecksum } from '../etcd/settings/member-env.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
-import { newerFiles, newerText } from '../observe/newer-files.ts'
+import { newerFiles, newerText } from '../observe/foreign/newer-files.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/state.ts'
-import { v2Warnings } from '../observe/v2-keys.ts'
+import { v2Warnings } from '../observe/data/v2-keys.ts'
 
 /**
  * Facts about hosts and running members that `plan` and `status` report although `up` would change nothing. `after`: the predicted state

@@ -3,7 +3,7 @@ import { layoutOf } from '../etcd/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { pathKey } from '../inventory/paths/path-key.ts'
-import { restrictionOf } from '../observe/mount-options.ts'
+import { restrictionOf } from '../observe/disk/mount-options.ts'
 import type { ReachedHost } from '../observe/state.ts'
 import { wrapperPlaces } from '../observe/wrappers.ts'
 

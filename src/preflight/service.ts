@@ -14,7 +14,7 @@ import {
   listOf,
   type AddedLine,
   type GivenVariable,
-} from '../observe/service-environment.ts'
+} from '../observe/foreign/service-environment.ts'
 
 /** Settings outside the unit file, such as drop-ins, with which etcd would fail or harm the cluster. */
 export function serviceProblems(all: Cluster, node: Node, on: ReachedHost): Problem[] {

@@ -4,7 +4,7 @@ import { envName } from '../etcd/settings/settings.ts'
 import { hiddenBy, type Hiding } from '../etcd/service/sandbox.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
-import { addedLines } from '../observe/service-environment.ts'
+import { addedLines } from '../observe/foreign/service-environment.ts'
 import type { ReachedHost } from '../observe/state.ts'
 
 /**

@@ -4,11 +4,11 @@ import type { Problem } from '../engine/problem.ts'
 import { refuse } from '../engine/refuse.ts'
 import { runScript } from '../engine/run-script.ts'
 import { isSamePlace, type RecordedMember } from '../pki/state.ts'
-import { endedMembersOf, endedWarning } from '../preflight/ended-members.ts'
+import { endedMembersOf, endedWarning } from '../preflight/members/ended.ts'
 import { closeAll } from './connect.ts'
 import type { Session } from './session.ts'
 import { layoutOf } from '../etcd/layout.ts'
-import { managedBy } from '../observe/ownership.ts'
+import { managedBy } from '../observe/foreign/ownership.ts'
 
 /**
  * Forgets members of ended clusters that are stopped now, so that later commands do not warn about them. Returns a problem for each member

@@ -1,7 +1,7 @@
 import { shellFile } from '../base/shell-file.ts'
 import type { NodeName } from '../inventory/model.ts'
 import { differing, putFiles, type DesiredFile } from '../desired/file.ts'
-import { hasWholeMember } from '../observe/member-data.ts'
+import { hasWholeMember } from '../observe/data/member-data.ts'
 import { runsAsDesired } from '../desired/compare-process.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState, type ObservedUnit } from '../observe/state.ts'
 import { hostChange } from './host-change.ts'

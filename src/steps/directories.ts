@@ -6,7 +6,7 @@ import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '..
 import type { EtcdStep, EtcdChange } from '../desired/state.ts'
 import { shellFile } from '../base/shell-file.ts'
 import { changeEach, hostChange } from './host-change.ts'
-import { otherDataOwner } from '../observe/data-owner.ts'
+import { otherDataOwner } from '../observe/data/data-owner.ts'
 
 /** Creates the directories and sets their permissions. Of the files in existing directories, only data gets another owner. */
 export const directories: EtcdStep = {

@@ -3,7 +3,7 @@
 transferee=$1; shift
 . ../observe/use-member.sh
 
-. ../observe/hand-over.sh
+. ./scripts/hand-over.sh
 
 echo 'state stopping'
 systemctl stop "$unit"

@@ -9,11 +9,11 @@ import { layoutOf } from '../etcd/layout.ts'
 import { atLeast } from '../etcd/releases/versions.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { isUntouched } from '../observe/found/as-found.ts'
-import { realPath } from '../observe/mount-options.ts'
+import { realPath } from '../observe/disk/mount-options.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../observe/state.ts'
 import { ownWrappers, wrapperPlaces } from '../observe/wrappers.ts'
 import { hostChange, without } from './host-change.ts'
-import { rootLogin } from './root-login.ts'
+import { rootLogin } from './login/root-login.ts'
 
 /** Installs the commands `etcdctl` and `etcdutl` for users on the host, and the password with which etcdctl logs in. */
 export const etcdctl: EtcdStep = {

@@ -1,4 +1,4 @@
-import { hasMemberData } from '../../observe/member-data.ts'
+import { hasMemberData } from '../../observe/data/member-data.ts'
 import { isHealthy } from '../../observe/members.ts'
 import type { ReachedHost } from '../../observe/state.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'

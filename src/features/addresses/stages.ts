@@ -6,7 +6,7 @@ import type { Move } from '../../inventory/move.ts'
 import { isHealthy, memberOfNode } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { DesiredState } from '../../desired/state.ts'
-import type { ClusterChange } from '../../session/cluster-change.ts'
+import type { ClusterChange } from '../../session/stages/cluster-change.ts'
 
 const targets = [
   'certificates name both',

@@ -4,6 +4,6 @@ member=$1 peer_url=$2; shift 2
 (
 shift 5
 . ../../observe/use-member.sh
-. ../../observe/update-peer-url.sh
+. ../../steps/scripts/update-peer-url.sh
 
 )

@@ -50,7 +50,7 @@ function hasLeftOldAddress(desired: DesiredState, observed: ObservedState, { nam
   return !isHealthy(on) || listensAtNew(desired, on.process?.environment, name)
 }
 
-const update = shellFile(import.meta.url, '../../observe/update-peer-url-of.sh')
+const update = shellFile(import.meta.url, '../../steps/scripts/update-peer-url-of.sh')
 
 /**
  * Changes the peer URLs of members, one at a time: the member itself updates etcd's member list, from which the others learn the new URL.

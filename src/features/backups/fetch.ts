@@ -2,7 +2,7 @@ import { refuse } from '../../engine/refuse.ts'
 import { exitCode, type ExitCode } from '../../base/errors.ts'
 import type { CommonOptions } from '../../session/options.ts'
 import { withSession } from '../../session/session.ts'
-import { refuseExisting } from '../../session/transfer/part-files.ts'
+import { refuseExisting } from '../../transfer/part-files.ts'
 import { doubtsAbout, fetchBackup, findBackup } from '../past/api.ts'
 
 /** Copies a backup from its host into a new local file, and verifies it on the way. */

@@ -1,6 +1,6 @@
 # Runs the unit of the job, and prints the journal of this run without the lines in which systemd repeats its result. Arguments: the
 # unit, the directory of the backups, the database of the member, the field `restore` or nothing, the home directory of the job.
-. ../../observe/report-readers.sh
+. ../../observe/disk/report-readers.sh
 
 [ -e "/etc/systemd/system/$1" ] || exit 5
 size=$(stat -c %s -- "$3" 2>/dev/null || echo 0) limit=0 waited=0

@@ -1,6 +1,6 @@
 import { exitCode, type ExitCode } from '../../base/errors.ts'
 import type { ChangeOptions } from '../../session/options.ts'
-import { runStages } from '../../session/run-stages.ts'
+import { runStages } from '../../session/stages/run-stages.ts'
 import { withSession } from '../../session/session.ts'
 
 export function restart(options: ChangeOptions): Promise<ExitCode> {

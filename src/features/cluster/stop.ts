@@ -3,21 +3,26 @@ import { suggest } from '../../base/suggest.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Problem } from '../../engine/problem.ts'
 import { refuse } from '../../engine/refuse.ts'
-import { applyStages } from '../../session/apply.ts'
+import { applyStages } from '../../session/stages/apply.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { observeAfterElection } from '../../observe/after-election.ts'
 import { identityProblems, targetProblems } from '../../observe/identity.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import { arithmeticOfAll, arithmeticWithout, runs } from '../../steps/stop.ts'
 import { checkStopWhileCorrupt } from '../../preflight/quorum/restart.ts'
-import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '../../preflight/unlisted-members.ts'
+import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '../../preflight/members/unlisted.ts'
 import { confirmedOr, notConfirmed } from '../../session/confirm.ts'
 import type { ChangeOptions } from '../../session/options.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { unreachable } from '../../session/connect.ts'
 import { checkDeletedData } from '../../preflight/data/deleted.ts'
-import { checkForeignTraces } from '../../observe/foreign-traces.ts'
-import { hostsProvider, otherOperation, unreachableHosts, type HostsProvider } from '../../session/hosts-provider.ts'
+import { checkForeignTraces } from '../../observe/foreign/traces.ts'
+import {
+  hostsProvider,
+  otherOperation,
+  unreachableHosts,
+  type HostsProvider,
+} from '../../session/stages/hosts-provider.ts'
 import { vacantHostProblem, vacantHosts } from '../../observe/vacant-hosts.ts'
 
 export function stop(options: ChangeOptions): Promise<ExitCode> {

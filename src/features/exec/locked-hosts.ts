@@ -1,5 +1,5 @@
 import type { EtcdChange } from '../../desired/state.ts'
-import { applyWave } from '../../session/apply.ts'
+import { applyWave } from '../../session/stages/apply.ts'
 import { takeLocks, type Locks } from '../../engine/locks.ts'
 import { combineErrors } from '../../base/errors.ts'
 import type { NodeName } from '../../inventory/model.ts'

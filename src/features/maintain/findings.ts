@@ -1,7 +1,7 @@
 import { warningOf } from '../../base/errors.ts'
 import { suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
-import { handedOut } from '../../pki/handed-out.ts'
+import { handedOut } from '../../pki/certificate-at-client.ts'
 import { isInLastThird, daysLeft } from '../../pki/reissue.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { quotaProblems } from '../../preflight/quota.ts'

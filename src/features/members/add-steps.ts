@@ -20,7 +20,7 @@ import { hostChange } from '../../steps/host-change.ts'
 import { healthyAfterStart } from '../../steps/start.ts'
 import { withGrowth } from '../../steps/with-growth.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { neededBytes } from '../../observe/stored-database.ts'
+import { neededBytes } from '../../observe/data/stored-database.ts'
 import { shellFile } from '../../base/shell-file.ts'
 
 /** A stage of a playbook that names its result. */

@@ -1,6 +1,6 @@
 import { layoutOf } from '../../etcd/layout.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { hasMemberData } from '../../observe/member-data.ts'
+import { hasMemberData } from '../../observe/data/member-data.ts'
 import { entryOf, newMember, knowsMembers } from './add-steps.ts'
 import { reached } from '../../observe/state.ts'
 import type { EtcdStep } from '../../desired/state.ts'

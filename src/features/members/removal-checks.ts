@@ -6,7 +6,7 @@ import { reached, type ObservedState } from '../../observe/state.ts'
 import type { RemovedMember } from '../../desired/state.ts'
 import { removedHostProblems } from './removed-host.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import type { ClusterChange } from '../../session/cluster-change.ts'
+import type { ClusterChange } from '../../session/stages/cluster-change.ts'
 
 export function removing(leaves: RemovedMember): ClusterChange {
   // `start` and `restart` do not remove the member, even while its removal is unfinished.

@@ -15,7 +15,7 @@ import { duringAdoption } from '../adoption/api.ts'
 import { notConfirmed } from '../../session/confirm.ts'
 import { beginOperation, reachedAmid } from '../../session/operation/record.ts'
 import { knownOperation } from '../../session/operation/registry.ts'
-import { refuseEarly } from '../../session/preflight-run.ts'
+import { refuseEarly } from '../../session/stages/preflight-run.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import {
   runOperation,
@@ -24,7 +24,7 @@ import {
   type OperationOptions,
   type Plan,
 } from '../../session/operation/run.ts'
-import { runStages } from '../../session/run-stages.ts'
+import { runStages } from '../../session/stages/run-stages.ts'
 import type { LocalCluster } from '../../session/load-cluster.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { addPendingCleanup, pendingCleanup, removePendingCleanup, reportCleanup } from './pending-cleanup.ts'

@@ -1,7 +1,7 @@
 import { wireCredentials } from '../../desired/peer-port.ts'
 import { refuse } from '../../engine/refuse.ts'
 import { exitCode, type ExitCode } from '../../base/errors.ts'
-import { observeCompactor } from '../../observe/compactor.ts'
+import { observeCompactor } from '../../observe/data/compactor.ts'
 import { observeWires } from '../../observe/network/tls-endpoints.ts'
 import { reachedHosts } from '../../observe/state.ts'
 import { observeMembers } from '../../session/found/observe-members.ts'

@@ -1,7 +1,7 @@
 # Deletes old revisions, and waits until this host's member has done so. Arguments: those of use-member.sh, the revision, the file that
 # shows later which members have missed this compaction (or empty), and the bytes in use.
 . ../../observe/use-member.sh
-. ../../observe/report-reading.sh
+. ../../observe/disk/report-reading.sh
 
 point_to_member
 [ -z "$2" ] || touch "$2" || :

@@ -3,7 +3,7 @@
 
 transferee=$1; shift
 . ../../steps/scripts/member-functions.sh
-. ../../observe/hand-over.sh
+. ../../steps/scripts/hand-over.sh
 
 read_unit; restarts_before=$restarts
 point_to_member

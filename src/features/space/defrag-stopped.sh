@@ -7,7 +7,7 @@ transferee=$1 tool=$2 data_dir=$3 user=$4 group=$5; shift 5
 . ../../steps/scripts/defrag-file.sh
 
 write_defrag_unit start
-. ../../observe/hand-over.sh
+. ../../steps/scripts/hand-over.sh
 
 state defragmenting
 run_unit

@@ -5,7 +5,7 @@ import { envValues } from '../../etcd/settings/env-file.ts'
 import { quotaOf } from '../../etcd/quota.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { reachedHosts, type ReachedHost } from '../../observe/state.ts'
-import { quotaNow } from '../../observe/stored-database.ts'
+import { quotaNow } from '../../observe/data/stored-database.ts'
 import { restartStep } from '../../steps/rolling-restart.ts'
 
 /** Changes only the quota, so that nothing else that `up` needs or would change can stand in the way of the repair. */

@@ -1,5 +1,5 @@
 import { suggest } from '../../base/suggest.ts'
-import { retentionAdvice, type Compactor } from '../../observe/compactor.ts'
+import { retentionAdvice, type Compactor } from '../../observe/data/compactor.ts'
 import { table } from '../../ui/table.ts'
 import { cleanLine } from '../../ui/text.ts'
 import { bytesText } from '../../ui/units.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { applyWave } from '../../session/apply.ts'
+import { applyWave } from '../../session/stages/apply.ts'
 import { observeHosts } from '../../observe/hosts.ts'
 import { isHealthy } from '../../observe/members.ts'
 import { ownProbe } from '../../observe/probe/answers.ts'

@@ -3,7 +3,7 @@ import { dirname, relative, sep } from 'node:path'
 
 import { decodeText } from '../../base/text-file.ts'
 import type { Inventory, SignerOptions } from '../../inventory/define.ts'
-import { importsOf } from '../../inventory/load-module.ts'
+import { importsOf } from '../../inventory/loading/module.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { digestOf } from './files.ts'
 import { bundleOf } from '../../pki/certificate.ts'

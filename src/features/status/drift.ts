@@ -3,7 +3,7 @@ import { allWaves, stageAt } from '../../engine/plan.ts'
 import type { Stage } from '../../engine/playbook.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { DesiredState, EtcdChange, StageTarget } from '../../desired/state.ts'
-import type { EtcdProvider } from '../../session/etcd-provider.ts'
+import type { EtcdProvider } from '../../session/stages/etcd-provider.ts'
 import type { KnownOperation } from '../../session/operation/recorded.ts'
 
 /** The changes that `up` would make on the reachable hosts. */

@@ -7,7 +7,7 @@ import type { Cluster } from '../../inventory/model.ts'
 import { areInstalled } from '../../desired/installed-binaries.ts'
 import { learners, voters } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
-import { v2KeysOf, v2KeysText } from '../../observe/v2-keys.ts'
+import { v2KeysOf, v2KeysText } from '../../observe/data/v2-keys.ts'
 import { releaseOf } from './upgrade-path.ts'
 
 /** `snapshot`: the file to name if only a restore leads to this release. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parseVersion, sameSeries } from '../../etcd/releases/versions.ts'
-import { pathText } from '../../inventory/describe.ts'
+import { pathText } from '../../inventory/mistakes/describe.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { examineInventory } from '../../inventory/resolve.ts'
 import { schema } from '../../inventory/schema.ts'

@@ -4,7 +4,7 @@ import { releaseOf, wayRecorded } from './upgrade-path.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import { finishLine, progressOnHosts, type Progress, type RecordedOperation } from '../../session/operation/recorded.ts'
-import type { ClusterChange } from '../../session/cluster-change.ts'
+import type { ClusterChange } from '../../session/stages/cluster-change.ts'
 import { upgradeProbe } from './probe.ts'
 
 export const upgrading: ClusterChange = { mixesReleases: true, probes: [upgradeProbe] }

@@ -11,7 +11,7 @@ import type { Cluster } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
-import { logDirOf, readV2Keys, v2KeysOf, v2KeysText } from '../../observe/v2-keys.ts'
+import { logDirOf, readV2Keys, v2KeysOf, v2KeysText } from '../../observe/data/v2-keys.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { changeEach } from '../../steps/host-change.ts'
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { DeployError } from '../../base/errors.ts'
 import { SessionRefused, retryWhileBusy } from '../ssh2/channel.ts'
-import { rootShell, type Beside } from '../shell/beside-sudo.ts'
+import { rootShell, type Beside } from '../shell/sudo/beside.ts'
 import type { Escalation } from '../shell/command.ts'
 import type { Attempt } from '../shell/failures.ts'
 import type { Limit } from '../shell/limit.ts'
@@ -12,7 +12,7 @@ import { untilReady } from '../shell/ready.ts'
 import { openSession } from './session.ts'
 import type { Process } from '../shell/process.ts'
 import { shellHost } from '../shell-host.ts'
-import { passSudo } from '../shell/sudo.ts'
+import { passSudo } from '../shell/sudo/sudo.ts'
 import type { Transport } from '../transport.ts'
 
 /**

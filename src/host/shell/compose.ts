@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { takePipe, type Beside } from './beside-sudo.ts'
+import { takePipe, type Beside } from './sudo/beside.ts'
 import type { FilePut, Script } from '../host.ts'
 import { quote } from '../../base/quote.ts'
 import { shellFile } from '../../base/shell-file.ts'

@@ -1,4 +1,4 @@
-import type { Beside } from './beside-sudo.ts'
+import type { Beside } from './sudo/beside.ts'
 import type { Attempt } from './failures.ts'
 import type { Limit } from './limit.ts'
 import type { Process } from './process.ts'

@@ -12,7 +12,7 @@ import {
 } from './failures.ts'
 import type { Ending, Process } from './process.ts'
 import type { Warning } from './shell.ts'
-import { sudoRefusal } from './sudo-refusal.ts'
+import { sudoRefusal } from './sudo/refusal.ts'
 import { tail } from './tail.ts'
 
 /** Everything that a command prints before our script begins. It shows who has to be blamed for a failure: the login shell or sudo. */

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { unlessAborted } from '../unless-aborted.ts'
-import { scriptFrame, type Beside } from './beside-sudo.ts'
+import { scriptFrame, type Beside } from './sudo/beside.ts'
 import type { RunOptions } from '../host.ts'
 import type { Shell } from './shell.ts'
 import { connectionLost, endedEarly, marksBroken, type Attempt } from './failures.ts'

@@ -1,5 +1,5 @@
 import { defaultTokenTtl } from '../auth-names.ts'
-import { lookUp } from '../describe.ts'
+import { lookUp } from '../mistakes/describe.ts'
 import { explainNode } from './node.ts'
 import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
 import type { BinarySource, Cluster, Paths, Signer } from '../model.ts'

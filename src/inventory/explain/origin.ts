@@ -1,4 +1,4 @@
-import { lookUp, pathText } from '../describe.ts'
+import { lookUp, pathText } from '../mistakes/describe.ts'
 import { spotsOf } from '../source/line-of.ts'
 import type { Path } from '../schema-keys.ts'
 

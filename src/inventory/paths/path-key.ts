@@ -1,4 +1,4 @@
-import { pathText } from '../describe.ts'
+import { pathText } from '../mistakes/describe.ts'
 import type { Cluster, NodeName, Paths } from '../model.ts'
 
 /** Returns the key of the inventory that sets this directory of a node: `paths.data` or `nodes.node1.paths.data`. */

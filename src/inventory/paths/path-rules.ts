@@ -1,5 +1,5 @@
 import type { Inventory, PathOptions } from '../define.ts'
-import { pathText, type InventoryProblem } from '../describe.ts'
+import { pathText, type InventoryProblem } from '../mistakes/describe.ts'
 import { canonicalPath, isWithin, ownFolderProblem } from './host-path.ts'
 import { defaultPaths, pathOptions } from './path-presets.ts'
 import type { Partly } from '../partly.ts'

@@ -1,6 +1,6 @@
 import type { File, ObjectExpression } from '@babel/types'
 
-import { pathText } from '../describe.ts'
+import { pathText } from '../mistakes/describe.ts'
 import { insertInto, put, quoteOf, spelled, type Entries, type Splice, type Value } from './insert.ts'
 import { span, syntaxOf, usesOf } from './syntax.ts'
 import { valueOf, whereWritten, type Key, type Literal, type Written } from './find-value.ts'

@@ -8,7 +8,7 @@ import type {
   TemplateLiteral,
 } from '@babel/types'
 
-import { pathText } from '../describe.ts'
+import { pathText } from '../mistakes/describe.ts'
 import { constantOf, exported, importedFrom, keyOf, lineOf, unwrapped, type Member } from './syntax.ts'
 
 export type Key = string | number

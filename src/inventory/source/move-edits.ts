@@ -1,5 +1,5 @@
 import { listensOf } from '../../etcd/urls.ts'
-import { defaultPorts } from '../address-rules.ts'
+import { defaultPorts } from '../rules/addresses.ts'
 import { canonicalAddress } from '../address.ts'
 import { defaultListen, endpoint } from '../endpoint.ts'
 import type { NodeOptions } from '../define.ts'

@@ -1,4 +1,4 @@
-import { defaultPorts } from '../address-rules.ts'
+import { defaultPorts } from '../rules/addresses.ts'
 import type { Node } from '../model.ts'
 
 interface Place {

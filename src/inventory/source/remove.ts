@@ -1,7 +1,7 @@
 import type { File, Node } from '@babel/types'
 
 import { behindComments, commaBehind, lastCommentIn, ownLine } from './between.ts'
-import { pathText } from '../describe.ts'
+import { pathText } from '../mistakes/describe.ts'
 import { spliced, type Edited } from './edit.ts'
 import type { Splice } from './insert.ts'
 import { span, syntaxOf, usesOf } from './syntax.ts'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 
-import { lookUp } from '../describe.ts'
+import { lookUp } from '../mistakes/describe.ts'
 import { differingPaths } from '../differing-paths.ts'
 import { editInventory, type Edited } from './edit.ts'
 import { sourceText } from './print.ts'

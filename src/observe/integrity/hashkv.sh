@@ -1,7 +1,7 @@
 # Arguments: those of use-member.sh, the revision, the seconds for each call, in which etcd reads all of its data, and the bytes of that data.
 
 . ../use-member.sh
-. ../report-reading.sh
+. ../disk/report-reading.sh
 
 patience=$2
 point_to_member

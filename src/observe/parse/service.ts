@@ -1,5 +1,5 @@
 import { variablesOf } from '../../etcd/service/unit-lines.ts'
-import { isForEtcd } from '../service-environment.ts'
+import { isForEtcd } from '../foreign/service-environment.ts'
 import type { AddedToService, ObservedProcess, ObservedText, ObservedUnit } from '../state.ts'
 
 export function readUnit(lines: string[]): ObservedUnit {

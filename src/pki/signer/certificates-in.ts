@@ -1,6 +1,6 @@
 import { withoutUtf16 } from '../../base/text-file.ts'
 import { readCertificate, type Certificate } from '../certificate.ts'
-import { elements, encode, hexOf, sequenceIn } from '../der.ts'
+import { elements, encode, hexOf, sequenceIn } from '../encoding/der.ts'
 
 /** No certificate with its chain is larger. */
 export const mostAnswerBytes = 2 ** 20

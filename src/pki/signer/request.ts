@@ -3,7 +3,7 @@ import { createPublicKey } from 'node:crypto'
 import type { Secret } from '../../base/secret.ts'
 import { keyPem, makeKey } from '../keys.ts'
 import { usagesOf, type LeafKind, type LeafRequest } from '../leaf.ts'
-import { library, nameOf, signing } from '../x509.ts'
+import { library, nameOf, signing } from '../encoding/x509.ts'
 
 /** A certificate to get from a signer. */
 export type WantedLeaf = Omit<LeafRequest, 'notBefore'> & {

@@ -3,8 +3,8 @@ import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
 import { ownPathKey, pathKey } from '../../inventory/paths/path-key.ts'
-import { hasWholeMember } from '../../observe/member-data.ts'
-import { pathsInUse, type PathsInUse } from '../../observe/ownership.ts'
+import { hasWholeMember } from '../../observe/data/member-data.ts'
+import { pathsInUse, type PathsInUse } from '../../observe/foreign/ownership.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
 
 type DataPaths = Pick<PathsInUse, 'data' | 'wal'>

@@ -5,7 +5,7 @@ import { layoutOf } from '../../etcd/layout.ts'
 import { atLeast } from '../../etcd/releases/versions.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
-import { hasMemberData } from '../../observe/member-data.ts'
+import { hasMemberData } from '../../observe/data/member-data.ts'
 import { isHealthy, mayBeMember, memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 

@@ -1,7 +1,7 @@
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { dataOwnershipOf } from '../../observe/ownership.ts'
+import { dataOwnershipOf } from '../../observe/foreign/ownership.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 
 /**

@@ -3,7 +3,7 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
 import { usageError, type DeployError } from '../../base/errors.ts'
 import { suggestAsIs } from '../../base/suggest.ts'
-import { pathText, type InventoryProblem } from '../../inventory/describe.ts'
+import { pathText, type InventoryProblem } from '../../inventory/mistakes/describe.ts'
 import type { AskPerson } from '../../ui/ask.ts'
 import type { CommonOptions } from '../options.ts'
 import { nameProblem } from '../../inventory/names.ts'

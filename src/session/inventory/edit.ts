@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 
 import { writeFiles } from '../../base/durable-files.ts'
 import { DeployError, exitCode } from '../../base/errors.ts'
-import { pathText } from '../../inventory/describe.ts'
+import { pathText } from '../../inventory/mistakes/describe.ts'
 import { editInventory, shown, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { replacedLines, type ReplacedLines } from '../../inventory/source/replaced-lines.ts'

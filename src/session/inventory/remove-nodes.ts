@@ -1,4 +1,4 @@
-import { pathText } from '../../inventory/describe.ts'
+import { pathText } from '../../inventory/mistakes/describe.ts'
 import type { Cluster, Delivery, Node } from '../../inventory/model.ts'
 import { removeFromSource } from '../../inventory/source/remove.ts'
 import { withoutEdit, type ReplacedLines } from '../../inventory/source/replaced-lines.ts'

@@ -2,7 +2,7 @@ import { readInventory } from '../../inventory/load.ts'
 import { examineInventory } from '../../inventory/resolve.ts'
 import { withEdits } from '../../inventory/source/with-edits.ts'
 import { DeployError, exitCode, combineErrors } from '../../base/errors.ts'
-import { pathText } from '../../inventory/describe.ts'
+import { pathText } from '../../inventory/mistakes/describe.ts'
 import type { InventoryEdit } from '../../inventory/source/edit.ts'
 import type { Cluster } from '../../inventory/model.ts'
 

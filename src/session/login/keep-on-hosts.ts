@@ -4,7 +4,7 @@ import { shellFile } from '../../base/shell-file.ts'
 import { bytesContent } from '../../desired/file.ts'
 import { loginLayoutOf } from '../../etcd/login/layout.ts'
 import { hostChange } from '../../steps/host-change.ts'
-import { applyWave } from '../apply.ts'
+import { applyWave } from '../stages/apply.ts'
 import type { Session } from '../session.ts'
 import { keptPassword, passwordFile } from './passwords.ts'
 
@@ -25,4 +25,4 @@ export async function keepOnHosts(session: Session, password: Secret): Promise<v
   if (failures.length > 0) throw combineErrors(failures, 'the password of root could not be installed')
 }
 
-const install = shellFile(import.meta.url, '../../steps/install-login.sh')
+const install = shellFile(import.meta.url, '../../steps/login/install-login.sh')

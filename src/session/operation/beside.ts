@@ -1,5 +1,5 @@
 import type { OperationRecord } from '../../engine/operation.ts'
-import type { ClusterChange } from '../cluster-change.ts'
+import type { ClusterChange } from '../stages/cluster-change.ts'
 import { knownOperation } from './registry.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 

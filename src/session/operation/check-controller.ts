@@ -10,9 +10,9 @@ import { hostsOf } from '../../observe/new-nodes.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { refuseUnwritable } from '../../pki/writable.ts'
-import { confirmOlderFiles } from '../ask-before-older-files.ts'
+import { confirmOlderFiles } from '../stages/ask-before-older-files.ts'
 import type { Session } from '../session.ts'
-import { inputsOf, readSecrets } from '../step-inputs.ts'
+import { inputsOf, readSecrets } from '../stages/step-inputs.ts'
 import { knownOperation } from './registry.ts'
 
 /** The parts of the controller that an operation needs in any of its stages, or after them. */

@@ -4,7 +4,7 @@ import type { EtcdStage } from '../../desired/state.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { mayBeLost } from '../../preflight/lost-host.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
-import type { ClusterChange } from '../cluster-change.ts'
+import type { ClusterChange } from '../stages/cluster-change.ts'
 
 /** Describes an unfinished operation to other commands, from its record. */
 export interface RecordedOperation {

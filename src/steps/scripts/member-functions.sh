@@ -4,7 +4,7 @@
 . ./begin-job.sh
 . ./check-http.sh
 . ../../observe/network/reach-peers.sh
-. ../../observe/member-works.sh
+. ./member-works.sh
 . ./commit-noop-entry.sh
 . ./await-member.sh
 . ./report.sh

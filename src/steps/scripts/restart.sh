@@ -13,7 +13,7 @@ if [ "$replaced" ]; then
   replace_files
   systemctl daemon-reload
 fi
-. ../../observe/hand-over.sh
+. ./hand-over.sh
 
 state stopping
 begin_restart

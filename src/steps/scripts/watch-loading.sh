@@ -1,7 +1,7 @@
 # Reports how far a starting member has read a large database, and sets `loading` while it advances. etcd first maps the file, which takes long
 # only if it comes from the disk, and then reads it for its index.
 # shellcheck disable=SC2034,SC2154 # commit-noop-entry.sh sets and uses variables
-. ../../observe/report-reading.sh
+. ../../observe/disk/report-reading.sh
 
 loading='' watched=''
 watch_loading() {

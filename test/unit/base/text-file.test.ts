@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
-import { readForeignCa } from '../../../src/pki/read-foreign-ca.ts'
+import { readForeignCa } from '../../../src/pki/foreign/read-ca.ts'
 import { readIdentities } from '../../../src/host/auth/identity.ts'
 import { hostKeyCheck } from '../../../src/host/known-hosts/host-key.ts'
 import { Secret } from '../../../src/base/secret.ts'

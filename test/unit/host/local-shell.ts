@@ -1,5 +1,5 @@
 import { spawn, spawnSync } from 'node:child_process'
-import { rootShell } from '../../../src/host/shell/beside-sudo.ts'
+import { rootShell } from '../../../src/host/shell/sudo/beside.ts'
 import type { RunOptions } from '../../../src/host/host.ts'
 import type { Ending } from '../../../src/host/shell/process.ts'
 import type { Shell } from '../../../src/host/shell/shell.ts'

@@ -1,6 +1,6 @@
 import { constants, createPublicKey, generateKeyPairSync, sign, type KeyObject } from 'node:crypto'
 import { readCertificate, type Certificate } from '../../../src/pki/certificate.ts'
-import { encode, objectIdentifier, sequence } from '../../../src/pki/der.ts'
+import { encode, objectIdentifier, sequence } from '../../../src/pki/encoding/der.ts'
 
 /** A certificate that was written byte by byte, as no careful tool would. */
 export interface Crafted {

@@ -4,7 +4,7 @@ import { memberEnv } from '../../../src/etcd/settings/member-env.ts'
 import type { Node } from '../../../src/inventory/model.ts'
 import type { AddedToService, ReachedHost } from '../../../src/observe/state.ts'
 import { serviceProblems } from '../../../src/preflight/service.ts'
-import { withoutGiven } from '../../../src/observe/service-environment.ts'
+import { withoutGiven } from '../../../src/observe/foreign/service-environment.ts'
 import { cluster, host } from '../observe/samples.ts'
 import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'
 

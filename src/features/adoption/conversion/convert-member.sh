@@ -28,7 +28,7 @@ if [ "$found" ] && [ "$pid" = "${found_pid:-}" ]; then
   record_active_units
   rm -f "$adopted/returning"
 else forget_stopped_units; fi
-. ../../../observe/hand-over.sh
+. ../../../steps/scripts/hand-over.sh
 
 state 'stopping the previous etcd'
 previous_pid=${found_pid:-}

@@ -3,10 +3,10 @@ import { refusal, type Problem } from '../../../engine/problem.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { KeyPair } from '../../../pki/ca.ts'
 import { isSameCa } from '../../../pki/certificate.ts'
-import { readForeignCa } from '../../../pki/read-foreign-ca.ts'
+import { readForeignCa } from '../../../pki/foreign/read-ca.ts'
 import { issuingCaOf } from '../../../pki/signer/issuing-ca.ts'
-import { chainProblems } from '../../../pki/verify-leaf.ts'
-import { flawProblems } from '../../../preflight/ca-flaws.ts'
+import { chainProblems } from '../../../pki/checks/verify-leaf.ts'
+import { flawProblems } from '../../../preflight/certificates/ca-flaws.ts'
 import type { FoundCa } from '../survey/found-cas.ts'
 
 export interface CaOptions {

@@ -24,4 +24,4 @@ export async function securePeerUrl({ cluster, connections, signal }: Session, o
     throw new DeployError({ host: node.name, message: 'its peer URL could not be updated', answered: stderr })
 }
 
-const update = shellFile(import.meta.url, '../../../observe/update-peer-url-of.sh')
+const update = shellFile(import.meta.url, '../../../steps/scripts/update-peer-url-of.sh')

@@ -1,4 +1,4 @@
-import type { InventoryProblem } from '../../../inventory/describe.ts'
+import type { InventoryProblem } from '../../../inventory/mistakes/describe.ts'
 import { examineInventory } from '../../../inventory/resolve.ts'
 import type { Examined } from '../../../inventory/resolve.ts'
 import type { Raw } from '../../../session/inventory/answers.ts'

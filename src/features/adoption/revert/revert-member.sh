@@ -11,7 +11,7 @@ adopted=$state/adopted
 if [ "$tool_kind" = manifest ] && ! systemctl is-active -q kubelet; then echo 'the kubelet does not run on this host; start it first' >&2; exit 1; fi
 # A run that resumes keeps the list of the first run.
 if [ -e "$adopted/returning" ]; then forget_stopped_units; else record_active_units; : >"$adopted/returning"; fi
-. ../../../observe/hand-over.sh
+. ../../../steps/scripts/hand-over.sh
 return_to_previous "$deadline" || { echo '#@ not-returned'; exit 1; }
 differences=$(await_active_units)
 rm -f "/etc/systemd/system/$unit" "$state/formed.json" "$state/ready/was-ready" "$state/adopting"

@@ -12,7 +12,7 @@ import type { PkiStore } from '../../../pki/store.ts'
 import { afterRun, checkAfterRun, type AfterRunOptions } from '../../../session/after-run.ts'
 import { confirmRestarts, notConfirmed } from '../../../session/confirm.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
-import { refuseEarly } from '../../../session/preflight-run.ts'
+import { refuseEarly } from '../../../session/stages/preflight-run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import {
   checkPeerIsolation,

@@ -3,7 +3,7 @@ import { isClientRevoked, usableClients } from '../../../desired/revoked-clients
 import { logsInByCertificate } from '../../../etcd/login/layout.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import type { Auth, Cluster } from '../../../inventory/model.ts'
-import { handedOut } from '../../../pki/handed-out.ts'
+import { handedOut } from '../../../pki/certificate-at-client.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { Session } from '../../../session/session.ts'
 import type { FoundAuth } from '../users/read.ts'

@@ -1,7 +1,7 @@
 import { DeployError, exitCode, usageError, type ExitCode } from '../../../base/errors.ts'
 import { confirmRestarts, notConfirmed } from '../../../session/confirm.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
-import { refuseEarly } from '../../../session/preflight-run.ts'
+import { refuseEarly } from '../../../session/stages/preflight-run.ts'
 import { withSession } from '../../../session/session.ts'
 import { openMembers, restartWithKey } from '../members.ts'
 import { managesTokens } from './token-key.ts'

@@ -2,7 +2,7 @@
 
 # shellcheck disable=SC2086 # $limits is a command
 . ../job/space.sh
-. ../../../observe/report-readers.sh
+. ../../../observe/disk/report-readers.sh
 rm -rf -- "$1"; mkdir -m 700 -- "$1"
 trap 'end_report; rm -rf -- "$1"' EXIT
 trap 'exit 1' HUP INT TERM

@@ -11,7 +11,7 @@ import { minorSeries } from '../../../etcd/releases/versions.ts'
 import type { FilePut } from '../../../host/host.ts'
 import { makeThrowawayRoot } from '../../../pki/throwaway-root.ts'
 import { shellFile } from '../../../base/shell-file.ts'
-import { missingPrograms } from '../../../session/missing-programs.ts'
+import { missingPrograms } from '../../../session/stages/missing-programs.ts'
 import type { Session } from '../../../session/session.ts'
 
 /** A file on the host, or one to upload. `local` is a copy of the file on the controller, which makes the test independent of its description. */

@@ -3,7 +3,7 @@ import { suggest } from '../../../base/suggest.ts'
 import { peerPortOf } from '../../../desired/peer-port.ts'
 import { reachedHosts } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { openPeerPort } from '../../../preflight/peer-port.ts'
+import { openPeerPort } from '../../../preflight/certificates/peer-port.ts'
 import type { StatusFacts, StatusSection } from '../../../session/status-section.ts'
 
 /** Warns if clients can get around their roles at the peer port. */

@@ -1,7 +1,7 @@
 import { task } from '../../../engine/task.ts'
 import type { NextCa } from '../../../pki/next-ca.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import type { ClusterChange } from '../../../session/cluster-change.ts'
+import type { ClusterChange } from '../../../session/stages/cluster-change.ts'
 import type { CaTarget } from '../../../desired/state.ts'
 import { caTargetOf } from './ca-stages.ts'
 

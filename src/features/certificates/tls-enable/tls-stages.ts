@@ -3,7 +3,7 @@ import { isLoopback, placeIn } from '../../../etcd/urls.ts'
 import type { Cluster, Tls } from '../../../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../../observe/state.ts'
 import type { DesiredState } from '../../../desired/state.ts'
-import type { ClusterChange } from '../../../session/cluster-change.ts'
+import type { ClusterChange } from '../../../session/stages/cluster-change.ts'
 
 /** The goal of one stage while TLS is being enabled. */
 export type TlsTarget = 'both for clients' | 'TLS between members' | 'TLS alone'

@@ -1,5 +1,5 @@
 import { suggest } from '../../../base/suggest.ts'
-import { applyWave } from '../../../session/apply.ts'
+import { applyWave } from '../../../session/stages/apply.ts'
 import type { Emit } from '../../../engine/events.ts'
 import { hostOf } from '../../../engine/observe.ts'
 import { refuse } from '../../../engine/refuse.ts'

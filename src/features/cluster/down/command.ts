@@ -3,7 +3,7 @@ import { suggest } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { applyStages } from '../../../session/apply.ts'
+import { applyStages } from '../../../session/stages/apply.ts'
 import { refuseUnwritable } from '../../../pki/writable.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { downProvider } from './provider.ts'
@@ -14,26 +14,26 @@ import { memberList, nameOf } from '../../../observe/members.ts'
 import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
-import { setAsideAt } from '../../../observe/archived-data.ts'
+import { setAsideAt } from '../../../observe/data/archived-data.ts'
 import {
   fateAlone,
   memberText,
   unlistedAdvice,
   unlistedMembers,
   type UnlistedMember,
-} from '../../../preflight/unlisted-members.ts'
+} from '../../../preflight/members/unlisted.ts'
 import { confirmedOr, notConfirmed } from '../../../session/confirm.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { isSamePlace } from '../../../pki/state.ts'
-import { endedCluster, endedWarning } from '../../../preflight/ended-members.ts'
+import { endedCluster, endedWarning } from '../../../preflight/members/ended.ts'
 import { isObservedStopped, mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
 import { observeEnded } from '../../../session/forget-ended.ts'
-import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/data/v2-keys.ts'
 import { lacksBinaries } from './lacks-binaries.ts'
 import { dataFolders } from '../../../inventory/paths/data-folders.ts'
-import { highestRevision } from '../../../observe/highest-revision.ts'
+import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
 export interface DownOptions extends ChangeOptions {
   purge?: true

@@ -1,6 +1,6 @@
 import type { Problem } from '../../../engine/problem.ts'
-import { applyStages } from '../../../session/apply.ts'
-import { setAsideAt } from '../../../observe/archived-data.ts'
+import { applyStages } from '../../../session/stages/apply.ts'
+import { setAsideAt } from '../../../observe/data/archived-data.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { checkClusterId } from '../../../preflight/data/other-cluster.ts'
 import { downProvider } from './provider.ts'

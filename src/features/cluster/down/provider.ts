@@ -1,6 +1,6 @@
 import { suggest } from '../../../base/suggest.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { hostsProvider, type HostsProvider } from '../../../session/hosts-provider.ts'
+import { hostsProvider, type HostsProvider } from '../../../session/stages/hosts-provider.ts'
 import { hostProbe } from '../../../observe/probe/host.ts'
 import { checkHostIsOurs } from '../../../preflight/data/foreign.ts'
 import { mayBeLost } from '../../../preflight/lost-host.ts'

@@ -2,14 +2,14 @@ import { areInstalled } from '../../../desired/installed-binaries.ts'
 import { layoutOf } from '../../../etcd/layout.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Cluster } from '../../../inventory/model.ts'
-import { otherOwnerOf, formerConfigOf } from '../../../observe/ownership.ts'
-import { hasMemberData } from '../../../observe/member-data.ts'
+import { otherOwnerOf, formerConfigOf } from '../../../observe/foreign/ownership.ts'
+import { hasMemberData } from '../../../observe/data/member-data.ts'
 import type { ReachedHost } from '../../../observe/state.ts'
 import { ownWrappers } from '../../../observe/wrappers.ts'
 import type { HostsStep } from '../../../desired/state.ts'
 import { changeEach, memberFolders, stopped, without } from '../../../steps/host-change.ts'
 import { shellFile } from '../../../base/shell-file.ts'
-import { loginRemoval } from '../../../steps/root-login.ts'
+import { loginRemoval } from '../../../steps/login/root-login.ts'
 
 /** Stops and disables all members at once, because the cluster is being removed. */
 export const disableMember: HostsStep = {

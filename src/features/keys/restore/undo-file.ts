@@ -5,7 +5,7 @@ import { z } from 'zod'
 
 import { createFile, removePath, renamePath, syncPath } from '../../../base/durable-files.ts'
 import { usageError, type DeployError } from '../../../base/errors.ts'
-import { claimPart } from '../../../session/transfer/part-files.ts'
+import { claimPart } from '../../../transfer/part-files.ts'
 import { nothingLeftOut, reasons, type Omissions } from './left-out.ts'
 import type { Step } from './steps.ts'
 

@@ -4,7 +4,7 @@ import { featureFiles } from '../../../etcd/feature-files.ts'
 import type { NodeName } from '../../../inventory/model.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
-import { runStages, type Running } from '../../../session/run-stages.ts'
+import { runStages, type Running } from '../../../session/stages/run-stages.ts'
 import type { Session } from '../../../session/session.ts'
 import type { HostFile } from './host-file.ts'
 

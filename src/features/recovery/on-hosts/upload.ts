@@ -8,7 +8,7 @@ import type { Script } from '../../../host/host.ts'
 import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Session } from '../../../session/session.ts'
-import { uploadSnapshot, type LocalSnapshot } from '../../../session/transfer/upload.ts'
+import { uploadSnapshot, type LocalSnapshot } from '../../../transfer/upload.ts'
 import { withLocks } from '../../../session/with-locks.ts'
 import type { HostFile } from './host-file.ts'
 

@@ -4,7 +4,7 @@
 
 database=$1 needed=$2 patience=$3; shift 3
 . ../../../observe/use-member.sh
-. ../../../observe/member-works.sh
+. ../../../steps/scripts/member-works.sh
 
 cannot_run() {
   journalctl -u "$unit" -n 200 --no-pager -o cat 2>/dev/null | grep -iE 'panic|fatal|refusing| C \|' | tail -n 1 | cut -c1-400 >&2

@@ -7,7 +7,7 @@ import type { Problem } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import type { NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
-import { archivedDataOf } from '../../../observe/archived-data.ts'
+import { archivedDataOf } from '../../../observe/data/archived-data.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
 import {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import { DeployError } from '../../../base/errors.ts'
 import { leaseTtlsOf } from '../../../etcd/snapshot/continued-file.ts'
-import { highestRevision } from '../../../observe/highest-revision.ts'
+import { highestRevision } from '../../../observe/data/highest-revision.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { isHealthy } from '../../../observe/members.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'

@@ -9,7 +9,7 @@ import { task } from '../../../engine/task.ts'
 import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Session } from '../../../session/session.ts'
-import { receiveSnapshot, SourceFailed } from '../../../session/transfer/receive.ts'
+import { receiveSnapshot, SourceFailed } from '../../../transfer/receive.ts'
 
 /**
  * Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an earlier copy. With

@@ -9,10 +9,10 @@ import {
   type ReachedHost,
 } from '../../../observe/state.ts'
 import { isSameCa } from '../../../pki/certificate.ts'
-import { crlTimes } from '../../../pki/crl-times.ts'
+import { crlTimes } from '../../../pki/revocation/crl-times.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { lackedRevocations } from '../../../preflight/crl-match.ts'
-import { certificatesIn, checkPkiMatch, isPast } from '../../../preflight/pki-match.ts'
+import { lackedRevocations } from '../../../preflight/certificates/crl-match.ts'
+import { certificatesIn, checkPkiMatch, isPast } from '../../../preflight/certificates/pki-match.ts'
 import type { Situation } from './situation.ts'
 
 /** The newest copy of `pki/` may be lost with the controller. An older one is enough for a new cluster if it has a CA that the hosts trust. */

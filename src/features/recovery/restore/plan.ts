@@ -2,7 +2,7 @@ import { suggest, words, type Suggestion } from '../../../base/suggest.ts'
 import type { OperationRecord } from '../../../engine/operation.ts'
 import type { Problem } from '../../../engine/problem.ts'
 import { initialCluster } from '../../../etcd/urls.ts'
-import { countWarnings } from '../../../inventory/rules.ts'
+import { countWarnings } from '../../../inventory/rules/all.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import { recordedOperation } from '../../../preflight/unfinished.ts'
 import { forgetStopped } from '../../../session/forget-ended.ts'
@@ -18,7 +18,7 @@ import { keepCopy } from '../on-hosts/keep-copy.ts'
 import { isAmong, namesOf } from './members.ts'
 import type { Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
-import { highestRevision } from '../../../observe/highest-revision.ts'
+import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
 /** The record of a new or resumed restore or recovery. */
 export async function recordOf(

@@ -3,7 +3,7 @@ import type { ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { readBackups } from '../../past/api.ts'
 import type { Situation } from './situation.ts'
-import { highestRevision } from '../../../observe/highest-revision.ts'
+import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
 /** Returns by how much a restore must raise this revision. A watch from a revision that the cluster has not reached gets no event and no error. */
 export async function raiseFor({ session, observed, store, earlier }: Situation, revision: number): Promise<number> {

@@ -10,7 +10,7 @@ import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-
 import { initialCluster, peerUrl } from '../../../etcd/urls.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
-import { ownershipOf } from '../../../observe/ownership.ts'
+import { ownershipOf } from '../../../observe/foreign/ownership.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../../observe/state.ts'
 import type { RecordedMember } from '../../../pki/state.ts'
 import { checkQuota } from './snapshot-fits.ts'

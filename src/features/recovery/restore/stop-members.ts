@@ -2,7 +2,7 @@ import type { EtcdChange } from '../../../desired/state.ts'
 import { allWaves } from '../../../engine/plan.ts'
 import { combineErrors, type DeployError } from '../../../base/errors.ts'
 import type { ObservedState } from '../../../observe/state.ts'
-import { applyWave } from '../../../session/apply.ts'
+import { applyWave } from '../../../session/stages/apply.ts'
 import { stopAll } from '../../../steps/stop.ts'
 import type { Session } from '../../../session/session.ts'
 

@@ -6,7 +6,7 @@ import { asWarnings } from '../../../engine/problem.ts'
 import { refuse } from '../../../engine/refuse.ts'
 import { DeployError, specificCode } from '../../../base/errors.ts'
 import { servedRevision, snapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
-import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/v2-keys.ts'
+import { warnOfV2Keys, v2KeysOf, v2Sentence } from '../../../observe/data/v2-keys.ts'
 import { checkDeletedData } from '../../../preflight/data/deleted.ts'
 import { authProblems } from '../../../preflight/etcd-auth.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
@@ -29,7 +29,7 @@ import {
 import { takeSnapshot } from '../../../session/snapshot/take.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
-import { highestRevision } from '../../../observe/highest-revision.ts'
+import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
 /**
  * Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo the restore. Returns

@@ -3,7 +3,7 @@ import { finishCommand, type OperationRecord } from '../../../engine/operation.t
 import { refusal, type Problem } from '../../../engine/problem.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { checkHostIsFree } from '../../../preflight/foreign-host.ts'
-import { hasMemberData } from '../../../observe/member-data.ts'
+import { hasMemberData } from '../../../observe/data/member-data.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { SnapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { startOver } from '../restore/recorded.ts'

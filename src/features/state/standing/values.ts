@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 
 import type { Inventory, MachineOptions, NodeOptions } from '../../../inventory/define.ts'
-import { lookUp } from '../../../inventory/describe.ts'
+import { lookUp } from '../../../inventory/mistakes/describe.ts'
 import { isRecord } from '../../../inventory/differing-paths.ts'
 import { digestOf } from '../files.ts'
 import { sortedText, type WrittenInventory } from '../inventory.ts'

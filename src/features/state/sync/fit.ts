@@ -4,8 +4,8 @@ import type { Problem } from '../../../engine/problem.ts'
 import { observeHosts } from '../../../observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { checkCrlMatch } from '../../../preflight/crl-match.ts'
-import { checkPkiMatch } from '../../../preflight/pki-match.ts'
+import { checkCrlMatch } from '../../../preflight/certificates/crl-match.ts'
+import { checkPkiMatch } from '../../../preflight/certificates/pki-match.ts'
 import type { Session } from '../../../session/session.ts'
 
 /** Returns the signs on the hosts that a `pki/` lacks their CA, certificates or revocations. */

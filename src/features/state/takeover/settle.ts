@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 
 import { refusedError, usageError } from '../../../base/errors.ts'
-import { pathText } from '../../../inventory/describe.ts'
+import { pathText } from '../../../inventory/mistakes/describe.ts'
 import { secretText } from '../../../inventory/explain/entry.ts'
 import type { Cluster, SecretSource } from '../../../inventory/model.ts'
 import { examineInventory } from '../../../inventory/resolve.ts'

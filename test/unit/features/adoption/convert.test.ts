@@ -12,7 +12,7 @@ import { lend } from '../../../../src/session/login/lend.ts'
 
 vi.mock('../../../../src/features/adoption/conversion/import-certificates.ts')
 vi.mock('../../../../src/session/login/lend.ts')
-vi.mock('../../../../src/session/same-data.ts', () => ({ checkSameData: () => [] }))
+vi.mock('../../../../src/session/stages/same-data.ts', () => ({ checkSameData: () => [] }))
 vi.mock('../../../../src/session/session.ts')
 vi.mock('../../../../src/session/found/find-etcd.ts')
 vi.mock('../../../../src/session/found/observe-members.ts')

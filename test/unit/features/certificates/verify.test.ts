@@ -3,13 +3,13 @@ import { expect, test, vi } from 'vitest'
 import { provePeers } from '../../../../src/features/certificates/verify-peers.ts'
 import { proveServed } from '../../../../src/features/certificates/verify-served.ts'
 import { proveCertificates } from '../../../../src/features/certificates/verify.ts'
-import { runStages } from '../../../../src/session/run-stages.ts'
+import { runStages } from '../../../../src/session/stages/run-stages.ts'
 import type { Session } from '../../../../src/session/session.ts'
 import type { PkiStore } from '../../../../src/pki/store.ts'
 
 vi.mock('../../../../src/features/certificates/verify-served.ts')
 vi.mock('../../../../src/features/certificates/verify-peers.ts')
-vi.mock('../../../../src/session/run-stages.ts')
+vi.mock('../../../../src/session/stages/run-stages.ts')
 
 test('a member that still serves its previous certificate at a pause is restarted as part of the paused operation', async () => {
   const stale = [{ host: 'node1', use: 'server', serial: 'A1', desired: 'B2' } as const]

@@ -13,7 +13,7 @@ import { Replica, type Fetched } from '../../../../src/features/state/sync/repli
 import type { CheckFit } from '../../../../src/features/state/sync/fit.ts'
 import { resolved } from '../../../../src/features/state/takeover/resolved.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
-import { crlTimes } from '../../../../src/pki/crl-times.ts'
+import { crlTimes } from '../../../../src/pki/revocation/crl-times.ts'
 import type { PkiStore } from '../../../../src/pki/store.ts'
 import { openState, type StoredState } from '../../../../src/state/state.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'

@@ -4,7 +4,7 @@ import { DeployError } from '../../../../src/base/errors.ts'
 import { digestOf } from '../../../../src/features/state/files.ts'
 import type { Opened } from '../../../../src/features/state/format/stored.ts'
 import { includes } from '../../../../src/features/state/history.ts'
-import { readCrl } from '../../../../src/pki/read-crl.ts'
+import { readCrl } from '../../../../src/pki/revocation/read-crl.ts'
 import { testSeed } from '../../../instruments/seeded.ts'
 import { Controller, Crash, hostNames, quickVault, twoControllers, type Disks } from './controllers.ts'
 

@@ -12,7 +12,7 @@ import { desiredPassword, type LoginSources } from '../../../../src/session/logi
 import { lendingPasswords } from '../../../../src/session/login/lending-hosts.ts'
 import { addToHistory } from '../../../../src/session/login/password-history.ts'
 import { declaredPassword } from '../../../../src/session/login/passwords.ts'
-import { rootLogin } from '../../../../src/steps/root-login.ts'
+import { rootLogin } from '../../../../src/steps/login/root-login.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
 
 const of = cluster({ auth: { root: { password: { env: 'ROOT' } } }, state: { passphrase: { env: 'STATE' } } })

@@ -68,7 +68,7 @@ describe.skipIf(!existsSync('/proc/self/clear_refs'))('a large database', { conc
 
   test('shows how far a program of a job has read it', async (context) => {
     const { folder, run } = await hostWith(idles, context)
-    const readers = shellFile(import.meta.url, '../../../../src/observe/report-readers.sh')
+    const readers = shellFile(import.meta.url, '../../../../src/observe/disk/report-readers.sh')
     const job = `report_readers ${bytes} "$1/member/"
       head -c -32 "$1/member/snap/db" | until [ -e "$1/finished" ] || [ ! -d "$1" ]; do sleep 0.2; done; end_report`
     context.expect(await run(readers + job, [folder])).toMatchObject({ code: 0, totals: [bytes] })

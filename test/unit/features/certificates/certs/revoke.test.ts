@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { openPki } from '../../../../../src/pki/open.ts'
-import { readCrl } from '../../../../../src/pki/read-crl.ts'
+import { readCrl } from '../../../../../src/pki/revocation/read-crl.ts'
 import type { PkiStore } from '../../../../../src/pki/store.ts'
 import { leafRequest, notBefore, sampleCa } from '../../../pki/samples.ts'
 import { madePki, site } from './run.ts'

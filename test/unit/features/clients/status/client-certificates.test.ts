@@ -3,7 +3,7 @@ import {
   clientCertificates,
   clientCertificatesSection,
 } from '../../../../../src/features/clients/status/client-certificates.ts'
-import { keepHandedOut, noteExported } from '../../../../../src/pki/handed-out.ts'
+import { keepHandedOut, noteExported } from '../../../../../src/pki/certificate-at-client.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 import { reading } from '../../../observe/samples.ts'
 import { leafRequest, notBefore } from '../../../pki/samples.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import playbook from '../../../../../playbooks/up.ts'
 import { allWaves } from '../../../../../src/engine/plan.ts'
-import { hasMemberData } from '../../../../../src/observe/member-data.ts'
+import { hasMemberData } from '../../../../../src/observe/data/member-data.ts'
 import { isHealthy } from '../../../../../src/observe/members.ts'
 import {
   checkIsLost,

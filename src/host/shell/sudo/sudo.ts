@@ -1,0 +1,87 @@
+import { untilReady } from '../ready.ts'
+import { DeployError } from '../../../base/errors.ts'
+import { wrongPassword } from './refusal.ts'
+import { passwordFrame, type Beside } from './beside.ts'
+import type { Attempt } from '../failures.ts'
+import { printedPrompt, type Escalation } from '../command.ts'
+import type { Outcome, Turn } from '../../auth/first-tries.ts'
+import type { Limit } from '../limit.ts'
+import type { Process } from '../process.ts'
+
+type SudoPassword = Extract<Escalation, { kind: 'sudo-password' }>
+
+/** Throws if the password was already refused. Do not start sudo then, because it counts a prompt without an answer as a failure. */
+export function mayAskSudo({ refusedAt }: SudoPassword, attempt: Attempt): void {
+  const at = refusedAt()
+  if (at !== undefined) throw refusedBefore(attempt, at)
+}
+
+/** Answers sudo's prompt once. Resolves when root's shell is ready for a script. */
+export async function passSudo(
+  process: Process,
+  { password, turn: takeTurn }: Pick<SudoPassword, 'password' | 'turn'>,
+  token: string,
+  attempt: Attempt,
+  limit: Pick<Limit, 'signal' | 'whileWaiting' | 'startup'>,
+  beside?: Beside,
+): Promise<void> {
+  const { promise: refused, reject } = Promise.withResolvers<never>()
+  let stderr = ''
+  let asked = false
+  let wasAskedAgain = false
+  let hasEnded = false
+  let isOver = false
+  let turn: Turn | undefined
+  const endTurn = (outcome: Outcome): void => {
+    if (turn?.kind === 'try') turn.end(outcome)
+  }
+  const give = async (): Promise<void> => {
+    turn = await limit.whileWaiting(takeTurn)
+    if (turn.kind === 'refused') reject(refusedBefore(attempt, turn.at))
+    // The command ended while it waited for its turn, so the password was not tried
+    else if (isOver) endTurn('unknown')
+    else {
+      const line = `${password.reveal()}\n`
+      process.stdin.write(beside === undefined ? line : passwordFrame(line))
+    }
+  }
+  const onStderr = (chunk: Buffer): void => {
+    stderr = (stderr + chunk.toString()).slice(-4096)
+    const prompt = printedPrompt.exec(stderr)
+    if (prompt === null) return
+    stderr = stderr.replace(printedPrompt, '')
+    // A second prompt means that the password was wrong. Another attempt could lock the account
+    if (asked) {
+      wasAskedAgain = true
+      return reject(wrongPassword(attempt, stderr, prompt[1]))
+    }
+    asked = true
+    void give()
+  }
+  process.stderr.on('data', onStderr)
+  void process.ended.then(({ kind }) => (hasEnded = kind !== 'lost'))
+  try {
+    await Promise.race([untilReady(process, token, attempt, limit), refused])
+    endTurn('right')
+  } catch (error) {
+    process.kill()
+    // If sudo ended, treat the password as wrong in any case, so that it is not tried on all hosts
+    endTurn(hasEnded || wasAskedAgain ? 'wrong' : 'unknown')
+    throw error
+  } finally {
+    isOver = true
+    process.stderr.off('data', onStderr)
+  }
+}
+
+function refusedBefore(attempt: Attempt, at: string): DeployError {
+  const again = at === attempt.host
+  return new DeployError({
+    host: attempt.host,
+    tried: `sudo as ${attempt.target.split('@')[0]}, to ${attempt.what}`,
+    message: `the sudo password was not tried ${again ? 'again' : 'here'}, because ${again ? 'it was refused' : `${at} refused it`}`,
+    next: again
+      ? 'correct the password and run the command again: repeated wrong passwords lock the account'
+      : `correct the password for ${at} first: a wrong password on all hosts would lock the account`,
+  })
+}

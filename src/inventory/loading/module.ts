@@ -1,0 +1,60 @@
+import { realpath } from 'node:fs/promises'
+import { pathToFileURL, fileURLToPath } from 'node:url'
+import { loadFailure } from './failure.ts'
+import { registerHooks } from 'node:module'
+import { decodeText } from '../../base/text-file.ts'
+
+/** Imports a TypeScript or JavaScript file of the user. Error messages call it `what`. */
+export async function loadModule(
+  path: string,
+  what: 'inventory' | 'playbook',
+): Promise<{ module: Record<string, unknown>; file: string }> {
+  resolveOwnPackage()
+  const file = await realpath(path)
+  try {
+    return { module: (await import(pathToFileURL(file).href)) as Record<string, unknown>, file }
+  } catch (error) {
+    throw await loadFailure(file, error, what)
+  }
+}
+
+/** The files of the user that a loaded module imports, also through others. Packages are not among them. */
+export function importsOf(file: string): string[] {
+  const seen = new Set([pathToFileURL(file).href])
+  for (const url of seen) for (const imported of imports.get(url) ?? []) seen.add(imported)
+  return [...seen].slice(1).map((url) => fileURLToPath(url))
+}
+
+const imports = new Map<string | undefined, string[]>()
+let registered = false
+
+/**
+ * Lets inventories and playbooks import 'etcd-deploy' from any directory, also if the package is installed globally. They always get the
+ * running copy, so that no class exists twice.
+ *
+ * Also loads their `.ts` files as modules, even if package.json has `"type": "commonjs"`, which `npm init` writes.
+ * Decodes files that were saved as UTF-16, which Node cannot read.
+ */
+function resolveOwnPackage(): void {
+  if (registered) return
+  registered = true
+  // The path is the same in the bundle: its chunks are one directory below index.js.
+  const own = new URL(import.meta.url.endsWith('.ts') ? '../../index.ts' : '../index.js', import.meta.url).href
+  registerHooks({
+    resolve(specifier, context, nextResolve) {
+      if (specifier === 'etcd-deploy')
+        return { url: own, format: own.endsWith('.ts') ? 'module-typescript' : 'module', shortCircuit: true }
+      const found = nextResolve(specifier, context)
+      if (/^file:(?!.*\/node_modules\/)/.test(found.url) && /^[./#]|^file:/.test(specifier))
+        imports.set(context.parentURL, [...(imports.get(context.parentURL) ?? []), found.url])
+      const isUserFile = /^file:.*\.ts(\?|$)/.test(found.url) && !found.url.includes('/node_modules/')
+      return isUserFile ? { ...found, format: 'module-typescript' } : found
+    },
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context)
+      if (!(loaded.source instanceof Uint8Array) || !/^file:(?!.*\/node_modules\/).*\.[mc]?[jt]s(\?|$)/.test(url))
+        return loaded
+      return { ...loaded, source: decodeText(loaded.source, fileURLToPath(url)) }
+    },
+  })
+}

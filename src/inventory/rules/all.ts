@@ -1,0 +1,155 @@
+import type { Inventory } from '../define.ts'
+import type { InventoryProblem } from '../mistakes/describe.ts'
+import { addressProblems } from './addresses.ts'
+import { authProblems, authWarnings } from './auth.ts'
+import { backupProblems, backupWarnings } from './backup.ts'
+import { certificateFitProblems } from '../certificate-fit.ts'
+import { deliveryProblems } from './deliveries.ts'
+import { listenProblems } from './listen.ts'
+import { metricsPortProblems } from '../metrics-port.ts'
+import { pathProblems } from '../paths/path-rules.ts'
+import { defaults } from '../schema.ts'
+import type { Partly } from '../partly.ts'
+import { settingsProblems } from './settings.ts'
+import { transportProblems } from './transport.ts'
+import { atLeast, checkVersion, parseVersion } from '../../etcd/releases/versions.ts'
+import { signerProblems } from './signer.ts'
+
+export interface Verdict {
+  problems: InventoryProblem[]
+  warnings: string[]
+}
+
+/** Checks whether values are valid together. schema.ts checks each value by itself. */
+export function judge(inventory: Partly<Inventory>): Verdict {
+  const version = versionVerdict(inventory.version)
+  const members = memberVerdict(Object.keys(inventory.nodes ?? {}))
+  const settings = settingsProblems(inventory)
+  return {
+    problems: [
+      ...version.problems,
+      ...members.problems,
+      ...addressProblems(inventory),
+      ...listenProblems(inventory),
+      ...pathProblems(inventory),
+      ...sourceProblems(inventory),
+      ...backupProblems(inventory),
+      ...authProblems(inventory),
+      ...deliveryProblems(inventory),
+      ...transportProblems(inventory),
+      ...lifetimeProblems(inventory.tls ?? {}),
+      ...signerProblems(inventory),
+      ...settings.problems,
+      ...certificateFitProblems(inventory),
+      ...metricsPortProblems(inventory),
+    ],
+    warnings: [
+      ...members.warnings,
+      ...version.warnings,
+      ...settings.warnings,
+      ...withoutEffect(inventory.tls ?? {}),
+      ...mirrorWarnings(inventory.binaries),
+      ...backupWarnings(inventory),
+      ...authWarnings(inventory),
+    ],
+  }
+}
+
+function versionVerdict(version: string | undefined): Verdict {
+  if (version === undefined) return { problems: [], warnings: [] }
+  const checked = checkVersion(version)
+  if ('message' in checked)
+    return { problems: [{ path: ['version'], reason: `${checked.message}; ${checked.next}` }], warnings: [] }
+  return { problems: [], warnings: checked.warnings }
+}
+
+function memberVerdict(names: string[]): Verdict {
+  const problems: InventoryProblem[] = []
+  const seen = new Map<string, string>()
+  for (const name of names) {
+    const other = seen.get(name.toLowerCase())
+    if (other !== undefined) {
+      problems.push({
+        path: ['nodes', name],
+        reason: `differs from ${other} only in upper and lower case, which some file systems ignore`,
+      })
+    }
+    seen.set(name.toLowerCase(), name)
+  }
+  return { problems, warnings: countWarnings(names.length) }
+}
+
+export function countWarnings(count: number): string[] {
+  const warnings: string[] = []
+  if (count > 0 && count % 2 === 0) {
+    const survives = count / 2 - 1
+    warnings.push(
+      `${count} members survive no more failures (${survives}) than ${count - 1} would: an odd number is better`,
+    )
+  }
+  if (count > 7)
+    warnings.push(
+      `${count} members: every write waits for ${Math.floor(count / 2) + 1} of them; etcd advises at most 7`,
+    )
+  return warnings
+}
+
+function lifetimeProblems({ leafDays, caYears, clients }: Partly<NonNullable<Inventory['tls']>>): InventoryProblem[] {
+  const caDays = (caYears ?? defaults.tls.caYears) * 365
+  const outlives = (path: InventoryProblem['path'], days: number | undefined): InventoryProblem[] =>
+    days === undefined || days <= caDays
+      ? []
+      : [{ path, reason: `${days} days are longer than the CA is valid (tls.caYears: ${caDays / 365})` }]
+  return [
+    ...outlives(['tls', 'leafDays'], leafDays),
+    ...Object.entries(clients ?? {}).flatMap(([name, client]) =>
+      outlives(['tls', 'clients', name, 'days'], client?.days),
+    ),
+    ...(clients !== undefined && ownClient in clients
+      ? [
+          {
+            path: ['tls', 'clients', ownClient],
+            reason: 'this name is reserved for the certificate of etcdctl on the hosts',
+          },
+        ]
+      : []),
+  ]
+}
+
+/** The client certificate that every cluster gets, for etcdctl on its hosts. */
+export const ownClient = 'admin'
+
+function withoutEffect(tls: Partly<NonNullable<Inventory['tls']>>): string[] {
+  if (tls.mode === 'server' && tls.clientCertAuth !== undefined)
+    return ['tls.clientCertAuth has no effect: tls.mode is server, so clients send no certificates']
+  if (tls.mode !== 'off') return []
+  const idle = Object.keys(tls).filter((key) => key !== 'mode' && key !== 'pki')
+  return idle.map((key) => `tls.${key} has no effect: tls.mode is off, so no certificates are issued`)
+}
+
+/** Before 3.5, etcd was a single Go module, whose version the module proxy does not accept. */
+function sourceProblems({ binaries, version = '' }: Partly<Inventory>): InventoryProblem[] {
+  const release = parseVersion(version)
+  if (release === undefined || atLeast(release, '3.5.0')) return []
+  // `{ folder: 'source' }` names a directory.
+  const sources: unknown[] =
+    typeof binaries === 'object' && !('folder' in binaries || 'file' in binaries) ? Object.values(binaries) : [binaries]
+  if (!sources.includes('source')) return []
+  const reason = `'source' needs etcd 3.5 or later: build ${release} yourself, and set { folder: './bin' }`
+  return [{ path: ['binaries'], reason }]
+}
+
+function mirrorWarnings(binaries: Partly<Inventory['binaries']>): string[] {
+  if (typeof binaries !== 'object') return []
+  const sources = 'mirror' in binaries ? [binaries] : Object.values(binaries)
+  return sources.flatMap((source: unknown) => {
+    if (typeof source !== 'object' || source === null || !('mirror' in source) || 'sha256' in source) return []
+    const url = URL.parse(String(source.mirror))
+    const open = url?.protocol === 'http:' && !/^(localhost|127\.[\d.]+|\[::1\])$/.test(url.hostname)
+    return open
+      ? [
+          `binaries: ${url.origin} does not use https: an attacker in the network could change the files and SHA256SUMS; set sha256`,
+        ]
+      : []
+  })
+}

@@ -1,0 +1,40 @@
+import type { Inventory } from '../define.ts'
+import { pathText, type InventoryProblem } from '../mistakes/describe.ts'
+import type { Partly } from '../partly.ts'
+import { copyPaths } from '../paths/copy-paths.ts'
+import { canonicalPath, isWithin } from '../paths/host-path.ts'
+import { defaultPaths, pathOptions } from '../paths/path-presets.ts'
+
+/** Checks that backups are not in a directory that `down` renames or removes. */
+export function backupProblems({ backup, paths, nodes = {} }: Partly<Inventory>): InventoryProblem[] {
+  if (backup?.directory === undefined) return []
+  const directory = canonicalPath(backup.directory)
+  const common = { ...defaultPaths(paths), ...pathOptions(paths) }
+  const folders = [
+    ...Object.entries(common).map(([key, folder]) => [pathText(['paths', key]), folder]),
+    ...Object.entries(nodes).flatMap(([name, node]) =>
+      Object.entries(node?.paths ?? {}).map(([key, folder]) => [pathText(['nodes', name, 'paths', key]), folder]),
+    ),
+    ['the directory of etcd-deploy', '/var/lib/etcd-deploy'],
+  ]
+  return folders.flatMap(([name = '', folder]) =>
+    folder !== undefined && isWithin(directory, canonicalPath(folder))
+      ? [{ path: ['backup', 'directory'], reason: `${directory} is inside ${name} (${canonicalPath(folder)})` }]
+      : [],
+  )
+}
+
+export function backupWarnings({ backup, nodes = {} }: Partly<Inventory>): string[] {
+  if (backup === undefined) return []
+  if (backup.copyWith === undefined)
+    return Object.keys(nodes).length === 1
+      ? ['backup: the only host has both the data and its backups: set backup.copyWith to copy them to another place']
+      : []
+  const words = backup.copyWith.filter((word) => word !== undefined)
+  return copyPaths(words).flatMap((path) => {
+    const hidden = ['/home', '/root'].find((folder) => isWithin(path, folder))
+    return hidden === undefined
+      ? []
+      : `backup.copyWith: the sandbox of the job hides ${hidden} of the host, and so ${path}: use another directory, such as one in /mnt`
+  })
+}

@@ -1,0 +1,18 @@
+import type { ReachedHost } from '../state.ts'
+
+/** Whether the file system of this path is mounted read-only, or without permission to run programs; undefined: neither. */
+export function restrictionOf(
+  written: string,
+  on: Pick<ReachedHost, 'mounts' | 'restricted' | 'links'>,
+): 'ro' | 'noexec' | undefined {
+  const path = realPath(written, on)
+  const below = on.mounts.filter((mount) => mount === '/' || path === mount || path.startsWith(`${mount}/`))
+  const mount = below.reduce((longest, each) => (each.length >= longest.length ? each : longest), '')
+  return on.restricted?.get(mount)
+}
+
+/** Follows the links that distributions have in place of standard directories. */
+export function realPath(path: string, { links }: Pick<ReachedHost, 'links'>): string {
+  const [link = '', target = ''] = [...(links ?? [])].findLast(([each]) => `${path}/`.startsWith(`${each}/`)) ?? []
+  return target + path.slice(link.length)
+}

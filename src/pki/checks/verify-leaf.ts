@@ -1,0 +1,169 @@
+import { derOf, hasIssuerName, hasSignatureOf, type Certificate } from '../certificate.ts'
+import { extensionList, extensionsOf, hexOf, sequenceIn } from '../encoding/der.ts'
+import { parserFlaws, unsupportedExtensions, unsupportedSignature } from './go-parser.ts'
+import { forbiddenNames, permittedText, readNameConstraints, type AllNames } from './name-constraints.ts'
+import type { NameConstraints } from './name-constraints.ts'
+
+export interface Rejection {
+  reason: string
+  /** The names that the CA does not allow. */
+  forbidden?: string[]
+  /**
+   * Set if only some releases of etcd or some clients reject the certificate. The text is the same for all certificates with this flaw, so
+   * that a cluster which runs with it still gets new ones.
+   */
+  flaw?: string
+}
+
+/** Whether a cluster is known to work with a flaw. */
+export type Tolerates = (flaw: string) => boolean
+
+export function untolerated(all: readonly Rejection[], tolerates: Tolerates): Rejection[] {
+  return all.filter(({ flaw }) => flaw === undefined || !tolerates(flaw))
+}
+
+/**
+ * Verifies a certificate by all rules that any release of Go since 1.10 has, because etcd uses Go's verifier. `authorities` is the chain
+ * from the issuer to the root that members trust. Validity is compared with the hosts' clocks elsewhere, before a certificate is issued.
+ */
+export function rejectionsOf(leaf: Certificate, authorities: readonly Certificate[]): Rejection[] {
+  const names = namesOf(leaf)
+  const hasNames = extensionOf(leaf, oid.alternativeNames) !== undefined
+  return [
+    ...ownProblems(leaf, 'it'),
+    ...signatureProblems(leaf, authorities[0]),
+    ...chainProblems(authorities, leaf.usages),
+    ...authorities.flatMap((ca) => forbiddenBy(ca, names)),
+    ...authorities.filter((ca) => hasNameConstraints(ca) && !hasNames).map(lackOfNames),
+    ...lackOfPolicies(leaf, authorities),
+  ]
+}
+
+/** Reasons why members would reject every certificate with these usages. `authorities`: the issuer, and then the CAs above it. */
+export function chainProblems(authorities: readonly Certificate[], usages: readonly string[]): Rejection[] {
+  return authorities.flatMap((ca, below) => [
+    ...authorityProblems(ca, usages, below),
+    ...signatureProblems(ca, authorities[below + 1]),
+    ...authorities.slice(below + 1).flatMap((above) => forbiddenBy(above, namesOf(ca))),
+  ])
+}
+
+/** The reasons that only the CAs above a signer add. Members do not trust those, but the clients of a server certificate may. */
+export function addedByChain(
+  judge: (authorities: readonly Certificate[]) => Rejection[],
+  { certificate, chain = [] }: { certificate: Certificate; chain?: readonly Certificate[] | undefined },
+): Rejection[] {
+  const own = new Set(judge([certificate]).map(({ reason }) => reason))
+  return judge([certificate, ...chain])
+    .filter(({ reason }) => !own.has(reason))
+    .map((each) => ({ flaw: each.forbidden ? 'names that a CA above forbids' : each.reason, ...each }))
+}
+
+export function hasNameConstraints(ca: Certificate): boolean {
+  return constraintsOf(ca) !== undefined
+}
+
+/** Returns why this is no CA for certificates with these usages. Go rejects a usage that one of their CAs lacks. */
+export function wrongPurpose({ isCa, usages: own }: Certificate, usages: readonly string[]): string | undefined {
+  if (!isCa) return 'is not a CA: it lacks CA:TRUE in its basic constraints, or keyCertSign in its key usage'
+  const lacking = usages.filter((usage) => !own.includes(usage))
+  if (own.length === 0 || own.includes('any') || lacking.length === 0) return undefined
+  return `may not issue the certificates that etcd needs: its extended key usage lacks ${lacking.join(' and ')}`
+}
+
+export function forbiddenBy(ca: Certificate, names: AllNames): Rejection[] {
+  const constraints = constraintsOf(ca)
+  const forbidden = constraints === undefined ? [] : forbiddenNames(constraints, names)
+  if (constraints === undefined || forbidden.length === 0) return []
+  const permitted = permittedText(constraints)
+  const allows = permitted === '' ? '' : ` (it permits ${permitted})`
+  const reason = `the CA "${ca.subject}" does not allow ${forbidden.join(', ')}${allows}`
+  // Older releases of Go look at URIs only if the CA restricts them.
+  const isNewRule =
+    constraints.permitted.uris.length + constraints.excluded.uris.length === 0 &&
+    forbidden.every((name) => names.uris?.includes(name))
+  return [{ reason, forbidden, ...(isNewRule && { flaw: 'a URI without a domain under name constraints' }) }]
+}
+
+/** `below`: the number of CAs between this one and the certificate. */
+function authorityProblems(ca: Certificate, usages: readonly string[], below: number): Rejection[] {
+  const constraints = constraintsOf(ca)
+  const areCritical = extensionList(derOf(ca)).some((each) => each.oid === oid.nameConstraints && each.critical)
+  const depth = numberIn(ca, oid.basicConstraints, 0x02)
+  const texts = [
+    wrongPurpose(ca, usages) ?? [],
+    areCritical && constraints?.hasOthers === true
+      ? 'restricts names of a kind that etcd cannot check (directory names or others)'
+      : [],
+    (constraints?.unreadable ?? []).map((text) => `has a name constraint that etcd cannot read: "${text}"`),
+    depth < below ? `allows ${depth} CAs below it, but there are ${below}` : [],
+  ]
+  const subject = `the CA "${ca.subject}"`
+  return [...texts.flat().map((text) => ({ reason: `${subject} ${text}` })), ...ownProblems(ca, subject)]
+}
+
+/** The problems that a certificate has at any place in a chain. */
+function ownProblems(certificate: Certificate, subject: string): Rejection[] {
+  return [
+    ...unsupportedExtensions(certificate).map((each) => ({
+      reason: `${subject} has a critical extension that etcd does not support: ${each}`,
+    })),
+    ...parserFlaws(certificate).map((flaw) => ({ reason: `${subject} ${flaw}`, flaw })),
+  ]
+}
+
+/** Go before 1.15 treats the common name of such a certificate as a host name. */
+function lackOfNames(ca: Certificate): Rejection {
+  const flaw = 'has name constraints, and the certificate has no alternative names'
+  return { reason: `the CA "${ca.subject}" ${flaw}`, flaw }
+}
+
+/** Go applies policies since 1.24, but not those of a root. */
+function lackOfPolicies(leaf: Certificate, authorities: readonly Certificate[]): Rejection[] {
+  const path = [leaf, ...authorities.slice(0, -1)]
+  const isRequired = path.some((each, below) => numberIn(each, oid.policyConstraints, 0x80) <= below)
+  if (!isRequired || path.every((each) => sequenceIn(extensionOf(each, oid.policies)).length > 0)) return []
+  const flaw = 'certificate policies are required, but missing'
+  return [{ reason: flaw, flaw }]
+}
+
+function signatureProblems(certificate: Certificate, issuer: Certificate | undefined): Rejection[] {
+  if (issuer === undefined) return []
+  const subject = `"${certificate.subject}"`
+  if (!hasSignatureOf(certificate, issuer)) return [{ reason: `${subject} is not signed by "${issuer.subject}"` }]
+  if (!hasIssuerName(certificate, issuer))
+    return [{ reason: `${subject} has the name of its CA in another string type or spelling, but Go compares bytes` }]
+  const algorithm = unsupportedSignature(certificate)
+  return algorithm === undefined ? [] : [{ reason: `${subject} is signed with ${algorithm}, which Go rejects` }]
+}
+
+/** A signer may add email addresses and URIs. */
+function namesOf(certificate: Certificate): AllNames {
+  const all = sequenceIn(extensionOf(certificate, oid.alternativeNames))
+  const textsOf = (tag: number): string[] =>
+    all.filter((name) => name.tag === tag).map(({ content }) => Buffer.from(content).toString('latin1'))
+  return { ...certificate, emails: textsOf(0x81), uris: textsOf(0x86) }
+}
+
+function extensionOf(certificate: Certificate, identifier: string): Uint8Array | undefined {
+  return extensionsOf(derOf(certificate)).get(identifier)
+}
+
+function constraintsOf(ca: Certificate): NameConstraints | undefined {
+  const value = extensionOf(ca, oid.nameConstraints)
+  return value && readNameConstraints(value)
+}
+
+/** The limit with this tag in an extension, or Infinity. */
+function numberIn(certificate: Certificate, identifier: string, tag: number): number {
+  const field = sequenceIn(extensionOf(certificate, identifier)).find((each) => each.tag === tag)
+  return field === undefined ? Infinity : Number.parseInt(hexOf(field), 16)
+}
+
+const oid = {
+  alternativeNames: '551d11',
+  basicConstraints: '551d13',
+  nameConstraints: '551d1e',
+  policies: '551d20',
+  policyConstraints: '551d24',
+}

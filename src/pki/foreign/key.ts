@@ -1,0 +1,67 @@
+import { createPrivateKey, type KeyObject } from 'node:crypto'
+import type { Secret } from '../../base/secret.ts'
+import { notReadable, withPlainLines } from './file-format.ts'
+import { wrongPassphrase } from '../wrong-passphrase.ts'
+
+/** The private key in a file of another tool: the first one in PEM, or one in DER. Asks for the passphrase only if the key is encrypted. */
+export async function readForeignKey(
+  pem: Secret,
+  { file, passphrase }: { file: string; passphrase: () => Promise<Secret> },
+): Promise<KeyObject> {
+  const [block] = privateKey.exec(withPlainLines(pem.reveal())) ?? []
+  if (block === undefined) {
+    const bytes = Buffer.from(pem.reveal(), 'latin1')
+    const key = readDer(bytes)
+    if (key === undefined) throw notReadable(file, bytes, 'private key')
+    return key
+  }
+  if (!isEncrypted(block)) {
+    const key = attempt(() => createPrivateKey(block))
+    if (key === undefined) throw notReadable(file, Buffer.from(block), 'private key')
+    return key
+  }
+  const typed = await passphrase()
+  const key = await decrypted(block, typed.reveal())
+  if (key !== undefined) return key
+  throw wrongPassphrase(typed, `it does not open ${file}, or the encryption of the key is not supported`)
+}
+
+/** The text around it may be a certificate, curve parameters or `openssl`'s notes. */
+const privateKey = /-----BEGIN ((?:[A-Z0-9]+ )*PRIVATE KEY)-----[^-]+(?:-[^-]+)*?-----END \1-----/
+
+function readDer(key: Buffer): KeyObject | undefined {
+  const types = ['pkcs8', 'pkcs1', 'sec1'] as const
+  return types.map((type) => attempt(() => createPrivateKey({ key, format: 'der', type }))).find(Boolean)
+}
+
+function isEncrypted(block: string): boolean {
+  return block.includes('BEGIN ENCRYPTED') || /^Proc-Type: 4,ENCRYPTED/m.test(block)
+}
+
+/** Tries OpenSSL first. node-forge still reads the algorithms that OpenSSL calls legacy (RC2, single DES, MD5 with PBES1). */
+async function decrypted(block: string, passphrase: string): Promise<KeyObject | undefined> {
+  const key = attempt(() => createPrivateKey({ key: block, passphrase }))
+  if (key !== undefined) return key
+  const { default: forge } = await import('node-forge')
+  return attempt(() => {
+    const [message] = forge.pem.decode(block)
+    if (message?.type !== 'ENCRYPTED PRIVATE KEY')
+      return createPrivateKey(forge.pki.privateKeyToPem(forge.pki.decryptRsaPrivateKey(block, passphrase)))
+    const info = forge.pki.decryptPrivateKeyInfo(forge.asn1.fromDer(message.body), passphrase)
+    return pkcs8(forge.asn1.toDer(info).getBytes())
+  })
+}
+
+/** PrivateKeyInfo, in a string of bytes. */
+export function pkcs8(bytes: string): KeyObject {
+  return createPrivateKey({ key: Buffer.from(bytes, 'latin1'), format: 'der', type: 'pkcs8' })
+}
+
+/** Drops the cause of a failure, because nothing about a key may get into a log. */
+function attempt<T>(work: () => T): T | undefined {
+  try {
+    return work()
+  } catch {
+    return undefined
+  }
+}

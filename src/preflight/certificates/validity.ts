@@ -1,0 +1,121 @@
+import { DeployError } from '../../base/errors.ts'
+import { suggest } from '../../base/suggest.ts'
+import { asWarnings, refusal, errorOn, type Problem } from '../../engine/problem.ts'
+import type { Cluster, NodeName } from '../../inventory/model.ts'
+import { isDue } from '../../pki/reissue.ts'
+import type { Certificate } from '../../pki/certificate.ts'
+import type { PkiStore, StoredLeaf } from '../../pki/store.ts'
+import { hostsClockMs } from '../../desired/issue-times.ts'
+import { adminName } from '../../desired/certificate-requests.ts'
+import { memberLeafName } from '../../desired/certificate-names.ts'
+import { followsLifetime } from '../../observe/follows-lifetime.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { isClientRevoked } from '../../desired/revoked-clients.ts'
+
+/** With an expired CA, members refuse new connections, so a restarted member could not rejoin the cluster. */
+export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined, now: Date): Problem[] {
+  if (store === undefined || cluster.tls.mode === 'off') return []
+  const { subject, notAfter } = store.expiringCa()
+  if (notAfter > now) return []
+  const error = new DeployError({
+    message: `the CA "${subject}" expired on ${notAfter.toISOString()}: members refuse every new connection`,
+    next: `replace the CA: ${suggest`rotate-certs --ca`}`,
+  })
+  return [{ error }]
+}
+
+/**
+ * Certificates that are not valid yet by a host's clock, are revoked, or are due for renewal. `restarted`: members that restart without new
+ * certificates. With a revoked one, such a member could not connect again, so it refuses the run.
+ */
+export function validityProblems(
+  cluster: Cluster,
+  observed: ObservedState,
+  store: PkiStore | undefined,
+  restarted: ReadonlySet<NodeName> = new Set(),
+): Problem[] {
+  if (store === undefined || cluster.tls.mode === 'off') return []
+  const others = new Set(cluster.nodes.map(({ name }) => name).filter((name) => !restarted.has(name)))
+  const authorities = Object.values(store.trust())
+    .flat()
+    .map((certificate) => ({ of: 'the CA', certificate }))
+  return [
+    ...reachedHosts(observed).flatMap(([host, on]) => {
+      const own = memberLeaves(cluster, host, store).map(({ certificate }) => ({ of: 'its certificate', certificate }))
+      // A signer may date a certificate from the moment it signs, which is after the clock was read.
+      const passedMs = store.signerCa() === undefined ? 0 : Math.max(0, Date.now() - on.clock.earliestMs)
+      return notYetValid(host, on.clock.hostMs + passedMs, [...own, ...authorities])
+    }),
+    ...checkRevoked(cluster, store, restarted),
+    ...asWarnings(checkRevoked(cluster, store, others)),
+    ...due(cluster, store, observed),
+  ]
+}
+
+function notYetValid(
+  host: string,
+  hostMs: number,
+  certificates: readonly { of: string; certificate: Certificate }[],
+): Problem[] {
+  return certificates
+    .filter(({ certificate }) => hostMs < certificate.notBefore.getTime())
+    .slice(0, 1)
+    .map(({ of, certificate }) =>
+      errorOn(host, {
+        code: 'certificate-not-yet-valid',
+        message: `by the host's clock, ${of} is not valid yet: connections would fail`,
+        tried: 'compare the clock with the certificates',
+        answered: `clock ${new Date(hostMs).toISOString()}, valid from ${certificate.notBefore.toISOString()}`,
+        next: "set the host's clock (chrony, systemd-timesyncd)",
+      }),
+    )
+}
+
+/** Members with revoked certificates. They keep their connections, but after a restart the others accept no new ones. */
+export function checkRevoked(cluster: Cluster, store: PkiStore | undefined, on?: ReadonlySet<NodeName>): Problem[] {
+  if (store === undefined || cluster.tls.mode === 'off') return []
+  const leaves = cluster.nodes
+    .filter(({ name }) => on?.has(name) !== false)
+    .flatMap(({ name }) => memberLeaves(cluster, name, store))
+    .filter(({ serial }) => store.isRevoked(serial))
+  if (leaves.length === 0) return []
+  const which = new Set(leaves.map(({ name, kind }) => `${name} (${kind})`))
+  return refusal({
+    code: 'certificates-revoked',
+    message: `members have revoked certificates, so the other members refuse their connections: ${[...which].join(', ')}`,
+    next: suggest`rotate-certs`,
+  })
+}
+
+function due(cluster: Cluster, store: PkiStore, observed: ObservedState): Problem[] {
+  // Members check certificates by their own clocks.
+  const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
+  const leaves = [
+    ...cluster.nodes.flatMap(({ name }) => memberLeaves(cluster, name, store)),
+    ...clientLeaves(cluster, store),
+  ]
+  const once = [...new Map(leaves.map((leaf) => [leaf.serial, leaf])).values()]
+  const soon = once.filter(({ certificate }) => isDue(certificate, now, followsLifetime({ cluster, observed })))
+  if (soon.length === 0) return []
+  const first = soon.toSorted((a, b) => a.certificate.notAfter.getTime() - b.certificate.notAfter.getTime())[0]
+  const end = first?.certificate.notAfter.toISOString().slice(0, 10)
+  const which = soon.map(({ name, kind }) => `${name} (${kind})`).join(', ')
+  const error = new DeployError({
+    code: 'certificates-expiring',
+    message: `certificates expire soon, the first on ${end}: ${which}`,
+    next: suggest`rotate-certs`,
+  })
+  return [{ error, warning: true }]
+}
+
+function memberLeaves(cluster: Cluster, host: string, store: PkiStore): StoredLeaf[] {
+  const name = memberLeafName(cluster, host)
+  return [store.leaf(name, 'server'), store.leaf(name, 'peer')].filter((leaf) => leaf !== undefined)
+}
+
+function clientLeaves(cluster: Cluster, store: PkiStore): StoredLeaf[] {
+  return [adminName, ...Object.keys(cluster.tls.clients)]
+    .map((name) => store.leaf(name, 'client'))
+    .filter((leaf) => leaf !== undefined)
+    .filter((leaf) => !isClientRevoked(store, leaf))
+}

@@ -1,0 +1,28 @@
+import { warningOn, type Problem } from '../../engine/problem.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { isLeaderless, memberList } from '../../observe/members.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import { isSamePlace } from '../../pki/state.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { recoverAdvice } from '../quorum/lost.ts'
+
+/**
+ * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the others wait for it, and no
+ * edit of the inventory changes that.
+ */
+export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): Problem[] {
+  const waits = reachedHosts(observed).some(([, on]) => isLeaderless(on))
+  if (!waits || memberList(observed) !== undefined) return []
+  const members = store?.formed?.members ?? []
+  const missing = members.filter((member) => !cluster.nodes.some((node) => isSamePlace(node, member)))
+  if (missing.length === 0) return []
+  const names = missing.map(({ name }) => name)
+  return [
+    warningOn(names.join(', '), {
+      code: 'member-not-in-inventory',
+      message: `the inventory lacks this member (${missing.map(({ peer }) => peer.address).join(', ')}), but the others have no quorum and wait for it`,
+      tried: 'compare the inventory with the members in pki/',
+      next: ['add it to the inventory again, and start it', recoverAdvice(names)],
+    }),
+  ]
+}

@@ -1,0 +1,50 @@
+import type { DeployError } from '../../base/errors.ts'
+import { apply } from '../../engine/apply.ts'
+import type { Wave } from '../../engine/plan.ts'
+import type { Provider, Stage } from '../../engine/playbook.ts'
+import type { Outcome, RunContext } from '../../engine/run-context.ts'
+import { converge } from '../../engine/run.ts'
+import { ownProbes } from '../../observe/probe/answers.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import type { ChangeOptions } from '../options.ts'
+import { contextOf, type Session } from '../session.ts'
+
+/** `check` and `guard` are further reasons to refuse. The quorum check runs if `guard` has no objection. */
+interface Work<W, T> extends Partial<Pick<Provider<W, ObservedState, T>, 'check' | 'guard'>> {
+  stages: readonly Stage<W, ObservedState, T>[]
+  provider: Provider<W, ObservedState, T>
+}
+
+/** Takes the locks and changes the hosts until all stages are reached. Every playbook runs through this function. */
+export function applyStages<W, T>(
+  session: Session,
+  work: Work<W, T> & Pick<RunContext, 'intent' | 'pauses' | 'atPause'>,
+  options: ChangeOptions = {},
+): Promise<Outcome<ObservedState>> {
+  const { stages, intent, pauses, atPause } = work
+  return converge(stages, providerFor(work), { ...contextOf(session, options), intent, pauses, atPause })
+}
+
+/** Returns a provider that also has the probes of the steps, and the further reasons to refuse. */
+export function providerFor<W, T>({ provider, stages, check, guard }: Work<W, T>): Provider<W, ObservedState, T> {
+  const probes = ownProbes(stages)
+  return {
+    ...provider,
+    probes: (host, when) => [...provider.probes(host, when), ...probes],
+    check: (observed) => [...provider.check(observed), ...(check?.(observed) ?? [])],
+    guard: (...about) => guard?.(...about) ?? provider.guard(...about),
+  }
+}
+
+/**
+ * Applies changes that the caller has planned itself, and returns their failures. The caller holds the locks and
+ * checks the quorum. `fence` is undefined only for scripts that take a lock of their own.
+ */
+export async function applyWave<S>(
+  session: Session,
+  wave: Wave<S>,
+  number: number,
+  { connections, fence }: Pick<RunContext, 'connections'> & { fence: RunContext['fence'] | undefined } = session,
+): Promise<DeployError[]> {
+  return (await apply({ ...contextOf(session), connections, fence, probes: () => [] }, wave, number)).failures
+}

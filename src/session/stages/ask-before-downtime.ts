@@ -1,0 +1,66 @@
+import type { DesiredState, EtcdStage } from '../../desired/state.ts'
+import { narrow, nextWave, stageAt } from '../../engine/plan.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { areAllHealthy } from '../../observe/all-healthy.ts'
+import { quorumOf } from '../../etcd/quorum.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import type { ClusterProvider } from './etcd-provider.ts'
+import type { ChangeOptions } from '../options.ts'
+import type { Session } from '../session.ts'
+
+/**
+ * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a member is not healthy, the
+ * changes before that restart may repair it, so the engine asks only right before the restart.
+ */
+export function askingBeforeDowntime(
+  provider: ClusterProvider,
+  stages: readonly EtcdStage[],
+  { ask, on }: Pick<Session, 'ask' | 'on'>,
+  options: Pick<ChangeOptions, 'allowDowntime'>,
+): ClusterProvider {
+  // The user may agree after the run has begun, here or at a pause.
+  const guard: ClusterProvider['guard'] = (...about) => {
+    const refusal = provider.guard(...about)
+    return options.allowDowntime === true && refusal?.allowedBy !== undefined ? undefined : refusal
+  }
+  let isFirst = true
+  const prepare: ClusterProvider['prepare'] = async (observed, preparation) => {
+    const desired = await provider.prepare(observed, preparation)
+    if (desired === undefined || preparation.purpose !== 'apply' || !isFirst) return desired
+    isFirst = false
+    const { length } = desired.cluster.nodes
+    if (length > quorumOf(length) || !areAllHealthy(desired.cluster, observed)) return desired
+    const { error, allowedBy } = firstRefusal(guard, stages, on, { desired, observed }) ?? {}
+    if (error === undefined || allowedBy === undefined) return desired
+    if (!(await ask.confirm(`${error.message} (${error.answered})`, allowedBy))) throw error
+    options.allowDowntime = true
+    return desired
+  }
+  return { ...provider, guard, prepare }
+}
+
+/** Predicts the waves until the first one that stops a member. A stage with a target has another desired state, which is not known yet. */
+function firstRefusal(
+  guard: ClusterProvider['guard'],
+  stages: readonly EtcdStage[],
+  on: Session['on'],
+  { desired, observed }: { desired: DesiredState; observed: ObservedState },
+): Problem | undefined {
+  let predicted = observed
+  for (const stage of stages.slice(stageAt(stages, desired, observed))) {
+    if (stage.target !== undefined) return undefined
+    for (let waves = 0; waves < maxWaves; waves++) {
+      const atStage = stage.desired?.(desired, predicted) ?? desired
+      const wave = nextWave(narrow(stage.steps, on), atStage, predicted)
+      if (wave.length === 0) break
+      const down = wave.find(({ takesDown }) => takesDown !== undefined)
+      if (down !== undefined) return guard(down, atStage, predicted)
+      predicted = wave.reduce((state, change) => change.predict(state), predicted)
+    }
+    if (stage.pause !== undefined) return undefined
+  }
+  return undefined
+}
+
+/** The predictions of a user's playbook may never end. */
+const maxWaves = 20

@@ -1,0 +1,70 @@
+import type { Renewal } from '../../desired/renewal.ts'
+import type { RemovedMember, DesiredSnapshot, StageTarget } from '../../desired/state.ts'
+import type { Emit } from '../../engine/events.ts'
+import type { OperationRecord } from '../../engine/operation.ts'
+import type { Cluster, NodeName, RevealSecret } from '../../inventory/model.ts'
+import type { FeatureFiles } from '../../etcd/feature-files.ts'
+import type { CaChange } from '../../desired/cluster-pki.ts'
+import type { BroughtBinaries } from '../../desired/fetch-binaries.ts'
+import type { Problem } from '../../engine/problem.ts'
+import type { ProbeOf } from '../../observe/probe/parsed.ts'
+import type { ObservedHost, ObservedState } from '../../observe/state.ts'
+import type { DesiredLogin } from '../login/desired-login.ts'
+
+/** How a command changes the cluster, if not as `up` does. */
+export interface ClusterChange {
+  /** `form`: may also bootstrap a new cluster. `change`: changes an existing cluster only. `restart`: writes no files. */
+  may?: 'form' | 'change' | 'restart'
+  /** There is always something to change, so that the hosts are locked at once instead of being read first. */
+  isCertain?: true
+  /** Only warns about hosts that cannot be reached, and changes the others. */
+  withoutUnreachable?: true
+  /** The inputs that the steps use, so that no other one can stop the run. By default all, and none if the run writes no files. */
+  uses?: { binaries: boolean; secretsOf: readonly FeatureFiles[] }
+  /** Names of the unfinished operations that this run resumes or suspends; any other one refuses the run. */
+  operation?: string | readonly string[]
+  /** Members may run other releases than the inventory names. */
+  mixesReleases?: true
+
+  /** Returns the cluster that the probes and checks of the whole run use, if it is not that of the inventory. */
+  clusterDuring?(cluster: Cluster): Cluster
+  /** Returns the cluster for which a stage writes files. Without a target, it is that of the first stage. */
+  clusterAt?(cluster: Cluster, target: StageTarget | undefined): Cluster
+  /** Read each host, besides the usual probes. */
+  probes?: readonly ProbeOf[]
+  /** Corrects what the probes have read of a host. */
+  correct?(cluster: Cluster, name: NodeName, on: ObservedHost): ObservedHost
+  /** Further reasons to refuse, with the cluster of the inventory and all hosts. Runs again before every change. */
+  check?(run: Pick<ProviderOptions, 'cluster' | 'may'>, observed: ObservedState): Problem[]
+  /** Whether all members that do not serve restart at the same time, because none can start alone. */
+  restartsTogether?(target: StageTarget | undefined): boolean
+  /** Replaces the usual way to get the binaries. */
+  getBinaries?(run: ProviderOptions, observed: ObservedState): Promise<BroughtBinaries | 'not-at-hand'>
+
+  /** Renews certificates before they are due. */
+  renewal?: Renewal
+  /** Replaces the CA. */
+  caChange?: CaChange
+  /** Adds this member, which is not in etcd's member list yet. */
+  joins?: NodeName
+  /** Removes this member permanently. Problems of its host are ignored. */
+  leaves?: RemovedMember
+  /** Bootstraps the cluster with this data. */
+  restores?: DesiredSnapshot
+}
+
+/** A change of one cluster, and what the provider needs to prepare it. */
+export interface ProviderOptions extends ClusterChange {
+  cluster: Cluster
+  emit: Emit
+  signal: AbortSignal
+  may: NonNullable<ClusterChange['may']>
+  /** `--on`: only these nodes are changed. The others count for the quorum, and their problems refuse nothing. */
+  on?: ReadonlySet<NodeName> | undefined
+  /** Reads the secrets among the files of features. */
+  reveal?: RevealSecret | undefined
+  /** Set if the hosts need the password of root, and the run may install it. */
+  login?: DesiredLogin | undefined
+  /** The operation record beside the inventory. */
+  recorded?: OperationRecord | undefined
+}

@@ -1,0 +1,131 @@
+import { suggest } from '../../base/suggest.ts'
+import { concerns, warningOn, type Problem } from '../../engine/problem.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { setAsideAt } from '../../observe/data/archived-data.ts'
+import { reachedHosts, withHost, type ObservedState } from '../../observe/state.ts'
+import type { Left } from '../../pki/state.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { checkCopiedData } from '../../preflight/data/copied.ts'
+import { endedProblems, returnedNodes } from '../../preflight/members/ended.ts'
+import { preflight } from '../../preflight/hosts.ts'
+import { leftOutMembers } from '../../preflight/members/left-out.ts'
+import { missingUnits } from '../../preflight/missing-unit.ts'
+import { checkUnfinished, unfinishedOperation } from '../../preflight/unfinished.ts'
+import { leftProblems } from '../../preflight/members/pending-cleanup.ts'
+import { quotaProblems } from '../../preflight/quota.ts'
+import { checkStartQuorum } from '../../preflight/quorum/start.ts'
+import { releaseProblems } from '../../preflight/releases/problems.ts'
+import { writtenProblems } from '../../preflight/written-settings.ts'
+import type { ProviderOptions } from './cluster-change.ts'
+
+interface PkiFacts {
+  store: PkiStore | undefined
+  /** The cluster exists already, according to `pki/` or its hosts. */
+  isFormed: boolean
+  /** Removed members whose hosts are not cleaned up yet. */
+  left: readonly Left[]
+}
+
+/** All reasons against a change that do not depend on the files that it would write. */
+export function clusterProblems(
+  change: ProviderOptions,
+  { cluster, store, isFormed, left }: PkiFacts & { cluster: Cluster },
+  all: ObservedState,
+): Problem[] {
+  const { recorded, operation, joins, may, on } = change
+  const observed = withoutRemoved(cluster, change, all)
+  // `recover` has ended the operation that a returned host may still have recorded.
+  const returned = returnedNodes(cluster, observed, store)
+  const hosts = new Map([...observed.hosts].filter(([host]) => !returned.some(({ name }) => name === host)))
+  return [
+    ...checkUnfinished(unfinishedOperation({ hosts }, recorded), operation, observed),
+    ...unreachableMayWait(
+      change,
+      observed,
+      preflight(cluster, change.restores === undefined ? observed : withEnoughSpace(cluster, observed), {
+        isFormed,
+        on,
+        command: narrowable(change),
+        keepsFiles: may === 'restart',
+        isRestore: change.restores !== undefined,
+      }),
+    ),
+    ...(change.check?.(change, all) ?? []),
+    ...(may === 'form' ? leftProblems(cluster, left, observed) : []),
+    ...(may === 'form' ? endedProblems(cluster, store, observed) : []),
+    ...(may === 'form' ? leftOutMembers(cluster, store, observed) : []),
+    ...(may === 'restart' && isFormed ? missingUnits(cluster, observed, on) : []),
+    // `restart` and `start` leave the members' settings as they are.
+    ...(may === 'restart' ? writtenProblems(cluster, observed) : quotaProblems(cluster, observed)).filter((problem) =>
+      concerns(problem, on),
+    ),
+    // A member that joins gets new data.
+    ...checkCopiedData(cluster, observed).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
+    ...(isFormed ? startProblems(cluster, change, observed) : []),
+    ...(may === 'form' && !isFormed ? archivedData(cluster, change, observed) : []),
+    ...(may === 'form' || isNarrowedUp(change) ? releaseProblems(cluster.version, observed, cluster.auth) : []),
+  ]
+}
+
+/** `up --on` is the only command that may write files for some members alone. */
+export function isNarrowedUp({ may, on, renewal }: ProviderOptions): boolean {
+  return may === 'change' && on !== undefined && renewal === undefined
+}
+
+/** Without the host of the removed member, as its state must not affect the others. */
+export function withoutRemoved(cluster: Cluster, { leaves }: ProviderOptions, observed: ObservedState): ObservedState {
+  if (leaves === undefined) return observed
+  const names = cluster.nodes.map(({ name }) => name)
+  return { hosts: new Map([...observed.hosts].filter(([name]) => names.includes(name))) }
+}
+
+/** A restore checks the space for its data itself, as only it knows the size. */
+function withEnoughSpace({ paths }: Cluster, observed: ObservedState): ObservedState {
+  return reachedHosts(observed).reduce(
+    (state, [host]) =>
+      withHost(state, host, ({ space }) => ({
+        space: new Map([...space].map(([path, of]) => [path, path === paths.bin ? of : { ...of, freeKiB: Infinity }])),
+      })),
+    observed,
+  )
+}
+
+/** The command that can leave out a host that is away, with `--on`. */
+function narrowable({ may, on, operation, restores }: ProviderOptions): 'up' | 'restart' | undefined {
+  if (may === 'change' || on !== undefined || operation !== undefined || restores !== undefined) return undefined
+  return may === 'form' ? 'up' : may
+}
+
+/** `down` keeps the data, but a new cluster does not use it. */
+function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions, observed: ObservedState): Problem[] {
+  if (restores !== undefined || recorded !== undefined) return []
+  // Without `pki/`, a running cluster does not count as formed. Advice to replace its data would be wrong.
+  if (reachedHosts(observed).some(([, { process }]) => process !== undefined)) return []
+  return setAsideAt(cluster, observed).map(({ hosts, folders }) =>
+    warningOn(hosts.join(', '), {
+      message: `the data of an earlier cluster is in ${folders.join(' and ')}; the new cluster starts without it`,
+      next: `to use this data instead, copy its snap/db, then: ${suggest`snapshot restore --replace db --skip-hash-check`}`,
+    }),
+  )
+}
+
+/** Members started with `up --on` cannot serve if too few of the others run. */
+function startProblems(cluster: Cluster, change: ProviderOptions, observed: ObservedState): Problem[] {
+  const { on } = change
+  if (on === undefined || !isNarrowedUp(change)) return []
+  const starts = reachedHosts(observed).some(([name, { process }]) => on.has(name) && process === undefined)
+  return starts ? checkStartQuorum(cluster, observed, on) : []
+}
+
+function unreachableMayWait(
+  { withoutUnreachable }: ProviderOptions,
+  observed: ObservedState,
+  problems: Problem[],
+): Problem[] {
+  if (withoutUnreachable !== true || reachedHosts(observed).length === 0) return problems
+  return problems.map((problem) => {
+    const { host } = problem.error
+    const absent = host !== undefined && observed.hosts.get(host)?.kind === 'unreachable'
+    return absent ? { ...problem, warning: true as const } : problem
+  })
+}

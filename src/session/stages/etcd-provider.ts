@@ -1,0 +1,256 @@
+import { randomBytes } from 'node:crypto'
+
+import type { HostReading, Probe, Preparation, Provider } from '../../engine/playbook.ts'
+import type { Problem } from '../../engine/problem.ts'
+import { needsPassword } from '../../etcd/login/layout.ts'
+import { guard } from '../../preflight/quorum/restart.ts'
+import { clusterOn } from '../../inventory/paths/cluster-on.ts'
+import type { Cluster, NodeName, Node } from '../../inventory/model.ts'
+import { withoutNode } from '../../inventory/without-node.ts'
+import type { Secret } from '../../base/secret.ts'
+import type { Left } from '../../pki/state.ts'
+import type { PkiStore } from '../../pki/store.ts'
+import { ClusterPki } from '../../desired/cluster-pki.ts'
+import { bringBinaries, type BroughtBinaries } from '../../desired/fetch-binaries.ts'
+import { etcdProbe, hostProbe, peersProbe } from '../../observe/probe/host.ts'
+import { asFound } from '../../observe/found/as-found.ts'
+import { readHost } from '../../observe/parse/host.ts'
+import { reachedHosts, type ObservedState } from '../../observe/state.ts'
+import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
+import type { Session } from '../session.ts'
+import { clusterProblems, isNarrowedUp, withoutRemoved } from './cluster-problems.ts'
+import { fittingFormation } from './fitting-formation.ts'
+import { additionsOfFeatures } from '../inside-etcd.ts'
+import type { StageTarget, DesiredState, EtcdChange } from '../../desired/state.ts'
+import { desiredMembers } from '../../desired/build-members.ts'
+import { expiredCaProblems, validityProblems } from '../../preflight/certificates/validity.ts'
+import { peerPortProblems } from '../../preflight/certificates/peer-port.ts'
+import type { StoredState } from '../../state/state.ts'
+import { readSecrets } from './step-inputs.ts'
+import type { ParsedProbe } from '../../observe/probe/parsed.ts'
+import { signerProblems } from '../../preflight/certificates/signer.ts'
+
+export type ClusterProvider = Provider<DesiredState, ObservedState, StageTarget>
+
+/** Provides one etcd cluster to the engine: its probes, its desired state and its checks. */
+export class EtcdProvider implements ClusterProvider {
+  readonly #options: ProviderOptions
+  readonly #cluster: Cluster
+  /** The cluster token, if this run bootstraps a cluster. */
+  readonly #freshToken = randomBytes(16).toString('hex')
+  readonly #pki: ClusterPki
+  #binaries: Promise<BroughtBinaries> | undefined
+  #before: ObservedState | undefined
+  #hasObservedCluster = false
+  readonly certainToChange: boolean
+  readonly #store: PkiStore | undefined
+  /** The facts in `pki/` at the start of the run, which changes them. */
+  readonly #recorded: { isFormed: boolean; left: readonly Left[] }
+  /** The store after the last `prepare`. */
+  #ready: PkiStore | undefined
+
+  /** Reads `pki/` first, which the checks need. */
+  static async open(options: ProviderOptions, state: StoredState): Promise<EtcdProvider> {
+    const pki = pkiOf(options, state)
+    return new EtcdProvider(options, state, pki, await pki.open())
+  }
+
+  /** Without `store`, the checks treat `pki/` as missing. */
+  constructor(options: ProviderOptions, state: StoredState, pki = pkiOf(options, state), store?: PkiStore) {
+    this.#options = options
+    this.#cluster = clusterOf(options)
+    this.#pki = pki
+    // Without `pki/`, certificates must be issued.
+    this.certainToChange = store === undefined || options.isCertain === true
+    this.#store = store
+    this.#recorded = { isFormed: store?.formed !== undefined, left: store?.left ?? [] }
+  }
+
+  readonly probes = (host: string, when: 'before changes' | 'during changes' = 'before changes'): Probe[] => {
+    const node = this.#nodeOf(host)
+    if (node === undefined) return []
+    const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
+    probes.push(...this.#moreProbes(host))
+    // Before a bootstrap, the peer ports must be reachable. Existing members wait for each other.
+    const asksPeers = when === 'before changes' && !this.#hasObservedCluster
+    return asksPeers ? [...probes, peersProbe(this.#cluster, node)] : probes
+  }
+
+  #nodeOf(host: string): Node | undefined {
+    const { leaves } = this.#options
+    return leaves?.name === host ? leaves.node : this.#cluster.nodes.find(({ name }) => name === host)
+  }
+
+  #moreProbes(host: string): ParsedProbe[] {
+    const { probes = [] } = this.#options
+    const node = this.#nodeOf(host)
+    return node === undefined ? [] : probes.map((of) => of(clusterOn(this.#cluster, node)))
+  }
+
+  readonly observedFrom = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
+    const observed = {
+      hosts: new Map(
+        [...readings].map(([name, reading]) => {
+          const on = asFound(this.#cluster, name, readHost(this.#cluster, reading, this.#moreProbes(name)))
+          return [name, this.#options.correct?.(this.#cluster, name, on) ?? on]
+        }),
+      ),
+    }
+    this.#before = observed
+    this.#hasObservedCluster ||= reachedHosts(observed).some(
+      ([, on]) => on.formed !== undefined || on.process !== undefined,
+    )
+    return observed
+  }
+
+  readonly check = (all: ObservedState): Problem[] => {
+    const isFormed = this.#hasObservedCluster || this.#recorded.isFormed
+    const { left } = this.#recorded
+    return clusterProblems(this.#options, { cluster: this.#cluster, store: this.#store, isFormed, left }, all)
+  }
+
+  readonly checkDesired = ({ formation }: DesiredState, all: ObservedState): Problem[] => {
+    const observed = withoutRemoved(this.#cluster, this.#options, all)
+    // `plan` of a new cluster has written nothing to `pki/`.
+    const isIsolating = this.#pki.peerName(this.#ready, formation) !== this.#ready?.peerName
+    return [
+      // An expired CA is no obstacle to its replacement.
+      ...(this.#options.caChange === undefined ? expiredCaProblems(this.#cluster, this.#ready, new Date()) : []),
+      ...validityProblems(this.#cluster, observed, this.#ready, this.#restarted()),
+      ...(this.#options.may === 'form' && !isIsolating ? peerPortProblems(this.#cluster, this.#ready) : []),
+      ...(this.#options.may === 'form'
+        ? signerProblems(this.#cluster, this.#ready, this.#pki.outdated(this.#ready, observed))
+        : []),
+    ]
+  }
+
+  /** The members that this run restarts without writing their files. */
+  #restarted(): ReadonlySet<NodeName> | undefined {
+    const { may, on } = this.#options
+    return may === 'restart' ? (on ?? new Set(this.#cluster.nodes.map(({ name }) => name))) : undefined
+  }
+
+  readonly guard = (change: EtcdChange, _: DesiredState, observed: ObservedState): Problem | undefined =>
+    guard(this.#cluster, change, observed)
+
+  readonly prepare = async (
+    all: ObservedState,
+    { purpose, target }: Preparation<StageTarget>,
+  ): Promise<DesiredState | undefined> => {
+    const { on, joins, restores, leaves, caChange, emit } = this.#options
+    const observed = withoutRemoved(this.#cluster, this.#options, all)
+    const cluster = this.#options.clusterAt?.(this.#cluster, target) ?? this.#cluster
+    const store = await this.#pki.open()
+    const formation = await fittingFormation(this.#options, { cluster, store, freshToken: this.#freshToken }, observed)
+    if (store !== undefined && purpose === 'apply') await caChange?.moveTo(store, target, emit)
+    const due = store === undefined ? [] : this.#pki.due(store, observed, cluster)
+    const unremembered = this.#pki.unremembered(store, observed, formation)
+    const listIsDue = store !== undefined && this.#pki.listIsDue(store)
+    if (purpose === 'compare' && (store === undefined || due.length > 0 || listIsDue || unremembered !== undefined))
+      return undefined
+    const mayWrite = purpose === 'apply' && this.#options.may !== 'restart'
+    // Gets the binaries first, so that no CA is created if they are missing.
+    const binaries = this.#usesBinaries() ? await this.#getBinaries(observed, mayWrite) : undefined
+    const ready = mayWrite ? await this.#pki.write(store, observed, formation, cluster) : store
+    this.#ready = ready
+    if (binaries === 'not-at-hand' && purpose === 'compare') return undefined
+    const isRestore = restores !== undefined
+    const additions = await additionsOfFeatures({ cluster, store: ready, formation, observed, mayWrite, isRestore })
+    const restartTogether = this.#options.restartsTogether?.(target) ?? false
+    return {
+      cluster,
+      formation,
+      ca: ready && caChange?.targetOf(ready),
+      on,
+      joins,
+      restores,
+      leaves: leaves && { name: leaves.name, id: leaves.id, ...(leaves.node?.paths && { paths: leaves.node.paths }) },
+      ...(await this.#options.login?.(observed)),
+      restartTogether,
+      ...(restartTogether && { together: true as const }),
+      members: desiredMembers({
+        cluster,
+        observed,
+        formation,
+        store: ready,
+        peerName: this.#pki.peerName(ready, formation),
+        due: mayWrite ? [] : due,
+        brought: binaries === 'not-at-hand' ? undefined : binaries,
+        secrets: await this.#secrets(),
+        additions,
+      }),
+    }
+  }
+
+  /** Returns the clients to which `apply` would issue a certificate in an existing `pki/`. */
+  dueClients(observed: ObservedState): string[] {
+    const due = this.#store === undefined ? [] : this.#pki.due(this.#store, observed)
+    return due.flatMap(({ kind, name }) => (kind === 'client' ? [name] : []))
+  }
+
+  /** Describes what `apply` would change in `pki/`. */
+  async toBeMade(observed: ObservedState): Promise<string[]> {
+    return this.#pki.toBeMade(await this.#pki.open(), observed)
+  }
+
+  /** Whether the release was at hand when the desired state was prepared. `plan` downloads nothing. */
+  hasBinaries(): boolean {
+    return this.#binaries !== undefined
+  }
+
+  #usesBinaries(): boolean {
+    return this.#options.uses?.binaries ?? this.#options.may !== 'restart'
+  }
+
+  async #secrets(): Promise<ReadonlyMap<string, Secret>> {
+    const { reveal, uses, may } = this.#options
+    // `status` reads no secrets, and only compares the other files.
+    if (reveal === undefined || (uses === undefined && may === 'restart')) return new Map()
+    return readSecrets({ cluster: this.#cluster, reveal }, uses?.secretsOf)
+  }
+
+  async #getBinaries(observed: ObservedState, download: boolean): Promise<BroughtBinaries | 'not-at-hand'> {
+    if (this.#binaries !== undefined) return this.#binaries
+    const architectures = new Set(reachedHosts(observed).flatMap(([, on]) => on.architecture ?? []))
+    const binaries = await (this.#options.getBinaries?.(this.#options, observed) ??
+      bringBinaries({ ...this.#options, architectures, download }))
+    if (binaries !== 'not-at-hand') this.#binaries = Promise.resolve(binaries)
+    return binaries
+  }
+}
+
+/** Opens a provider for the cluster of the session. Without other wishes, the change is the one of `up`. */
+export async function openProvider(session: Session, change: ProviderWishes = {}): Promise<EtcdProvider> {
+  const { cluster, emit, signal, on } = session
+  const options: ProviderOptions = {
+    cluster,
+    emit,
+    signal,
+    on,
+    may: on === undefined ? 'form' : 'change',
+    recorded: await session.state.record.read(),
+    reveal: session.reveal,
+    login:
+      needsPassword(cluster) && change.may !== 'restart'
+        ? (await import('../login/desired-login.ts')).desiredLogin(session, {
+            isRestore: change.restores !== undefined,
+          })
+        : undefined,
+    ...change,
+  }
+  return EtcdProvider.open(options, session.state)
+}
+
+export type ProviderWishes = ClusterChange & Pick<ProviderOptions, 'recorded'>
+
+function clusterOf({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster {
+  const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
+  return clusterDuring?.(remaining) ?? remaining
+}
+
+function pkiOf(options: ProviderOptions, state: StoredState): ClusterPki {
+  const replacesRevoked = options.may === 'form' || isNarrowedUp(options)
+  const isFirstUp = options.restores === undefined && options.operation === undefined
+  const isRecovery = options.restores !== undefined
+  return new ClusterPki({ ...options, state, cluster: clusterOf(options), replacesRevoked, isFirstUp, isRecovery })
+}

@@ -1,0 +1,38 @@
+import type { OperationRecord } from '../../engine/operation.ts'
+import type { Provider } from '../../engine/playbook.ts'
+import type { Problem } from '../../engine/problem.ts'
+import type { Cluster } from '../../inventory/model.ts'
+import { guard } from '../../preflight/quorum/restart.ts'
+import { etcdProbe, hostProbe } from '../../observe/probe/host.ts'
+import { readHost } from '../../observe/parse/host.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import { unreachableProblems } from '../../preflight/unreachable.ts'
+import { checkUnfinished, unfinishedOperation } from '../../preflight/unfinished.ts'
+import type { DesiredHosts } from '../../desired/state.ts'
+
+export type HostsProvider = Provider<DesiredHosts, ObservedState>
+
+/** Provides the hosts without certificates and binaries. The cluster does not need to exist. */
+export function hostsProvider(cluster: Cluster, recorded: OperationRecord | undefined): HostsProvider {
+  return {
+    probes: (host) =>
+      cluster.nodes
+        .filter(({ name }) => name === host)
+        .flatMap((node) => [hostProbe(cluster, node), etcdProbe(cluster, node)]),
+    observedFrom: (readings) => ({
+      hosts: new Map([...readings].map(([name, reading]) => [name, readHost(cluster, reading)])),
+    }),
+    check: (observed) => [...otherOperation(recorded, observed), ...unreachableHosts(cluster, observed)],
+    checkDesired: () => [],
+    guard: (change, _, observed) => guard(cluster, change, observed),
+    prepare: () => Promise.resolve({ cluster }),
+  }
+}
+
+export function otherOperation(recorded: OperationRecord | undefined, observed: ObservedState): Problem[] {
+  return checkUnfinished(unfinishedOperation(observed, recorded), undefined, observed)
+}
+
+export function unreachableHosts(cluster: Cluster, observed: ObservedState): Problem[] {
+  return cluster.nodes.flatMap((node) => unreachableProblems(node, observed, { forming: false }))
+}

@@ -1,0 +1,48 @@
+import { takeLocks } from '../../engine/locks.ts'
+import { observe } from '../../engine/observe.ts'
+import { refuse } from '../../engine/refuse.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import { openProvider, type ProviderWishes, type EtcdProvider } from './etcd-provider.ts'
+import { noInputs } from './step-inputs.ts'
+import { contextOf, type Session } from '../session.ts'
+
+/**
+ * Makes the checks of a run before the command writes anything, such as a snapshot or an edit of the inventory. Reads the hosts itself if
+ * `observed` is missing. `checkController` checks the binaries and secrets.
+ */
+export async function refuseEarly(
+  session: Session,
+  observed: ObservedState | undefined,
+  change: ProviderWishes,
+): Promise<void> {
+  const { probes } = await checkedProvider(session, observed, change)
+  // Takes all locks once, to find another run or an unreadable host before the inventory is edited.
+  const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes, emit: () => {} })
+  await locks.release()
+}
+
+/** The same without the locks, for a command that has found nothing to change. */
+export async function refuseMismatch(
+  session: Session,
+  observed: ObservedState | undefined,
+  change: ProviderWishes = {},
+): Promise<void> {
+  await checkedProvider(session, observed, change)
+}
+
+async function checkedProvider(
+  session: Session,
+  observed: ObservedState | undefined,
+  change: ProviderWishes,
+): Promise<EtcdProvider> {
+  const provider = await openProvider(
+    { ...session, on: undefined },
+    { may: 'change', recorded: undefined, uses: noInputs, ...change },
+  )
+  const { probes } = provider
+  const context = { ...contextOf(session), probes }
+  const found = observed ?? provider.observedFrom(await observe(context, [...session.connections.keys()]))
+  refuse(session, provider.check(found))
+  await provider.prepare(found, { purpose: 'compare' })
+  return provider
+}

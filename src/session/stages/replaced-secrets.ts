@@ -1,0 +1,41 @@
+import { basename } from 'node:path'
+
+import { refusedError } from '../../base/errors.ts'
+import type { Secret } from '../../base/secret.ts'
+import { confirmedOr } from '../confirm.ts'
+import { addToHistory, replacementOf } from '../login/password-history.ts'
+import type { Session } from '../session.ts'
+
+/** The secrets of features, by their paths on the hosts. */
+type Secrets = ReadonlyMap<string, Secret>
+
+/** Refuses a secret that an administrator has replaced, unless the user allows it. */
+export async function refuseReplacedSecrets(
+  { cluster, state, ask }: Pick<Session, 'cluster' | 'state' | 'ask'>,
+  secrets: Secrets,
+  { mayAsk }: { mayAsk: boolean },
+): Promise<void> {
+  if (cluster.state === undefined) return
+  for (const [path, secret] of secrets) {
+    const replaced = await replacementOf(await state.openPki(), path, secret)
+    if (replaced === undefined) continue
+    const { by, at } = replaced
+    const message = `your secret ${basename(path)} was replaced by ${by} at ${at.replace(/\.\d+Z$/, 'Z')}`
+    const next = [`get the present one from ${by}`, 'only to install the old one again, add --allow-old-password to up']
+    const refusal = refusedError({ code: 'password-replaced', message, next })
+    if (!mayAsk) throw refusal
+    await confirmedOr(ask, { question: `${message}. Install it again?`, flag: '--allow-old-password' }, refusal)
+  }
+}
+
+/** Records the secrets beside the passwords. A run without changes must not need the passphrase for that. */
+export async function recordSecrets(
+  { cluster, state, reveal, changed }: Pick<Session, 'cluster' | 'state' | 'reveal' | 'changed'>,
+  secrets: Secrets,
+): Promise<void> {
+  if (cluster.state === undefined || secrets.size === 0) return
+  const { passphrase } = cluster.state
+  const isAtHand = passphrase.from !== 'prompt' && (await reveal(passphrase).catch(() => undefined)) !== undefined
+  const store = isAtHand || changed.size > 0 ? await state.openPki() : undefined
+  if (store !== undefined) for (const [path, secret] of secrets) await addToHistory(store, path, secret)
+}

@@ -1,0 +1,79 @@
+import { recordApplied } from '../applied.ts'
+import { askingBeforeDowntime } from './ask-before-downtime.ts'
+import { recordSecrets } from './replaced-secrets.ts'
+import { inputsOf, readSecrets, withOptionalFiles, withReadableSecrets } from './step-inputs.ts'
+import { askingBeforeOlderFiles } from './ask-before-older-files.ts'
+import type { Intent } from '../../engine/intent.ts'
+import { applyStages } from './apply.ts'
+import type { Outcome, RunContext } from '../../engine/run-context.ts'
+import type { ObservedState } from '../../observe/state.ts'
+import type { EtcdStage } from '../../desired/state.ts'
+import type { Node } from '../../inventory/model.ts'
+import type { ClusterChange } from './cluster-change.ts'
+import { openProvider } from './etcd-provider.ts'
+import { waysOut } from '../../preflight/unfinished.ts'
+import type { ChangeOptions } from '../options.ts'
+import type { Session } from '../session.ts'
+import { unreachable } from '../connect.ts'
+import { membersToRecord } from '../../desired/recorded-members.ts'
+
+export interface Running extends ClusterChange, Pick<RunContext, 'atPause'> {
+  intent?: Intent
+  pauses?: 'next' | 'all' | undefined
+}
+
+/** Applies stages that lead to the inventory: reads their inputs, asks what they need, and records the result. */
+export async function runStages(
+  session: Session,
+  listed: readonly EtcdStage[],
+  options: ChangeOptions,
+  { intent, pauses, atPause, ...change }: Running = {},
+): Promise<Outcome<ObservedState>> {
+  const operation = intent && [intent.operation, intent.operation.suspended].flatMap((each) => each?.name ?? [])
+  // An operation must come to its end, so a missing secret or a failing step of a side feature is only a warning.
+  const areOptional = intent !== undefined
+  const stages = areOptional ? withOptionalFiles(listed) : listed
+  const writesAll = listed.some(({ steps }) => steps.some(({ inputs }) => inputs?.settings === 'all'))
+  if (change.may !== 'restart') await session.sharing?.beforeApplying(writesAll ? 'all' : 'certificates')
+  const { binaries, secretsOf } = inputsOf(listed)
+  const uses = { binaries, secretsOf: await withReadableSecrets(session, secretsOf, { areOptional }) }
+  const opened = await openProvider(session, { ...(operation && { operation }), uses, ...change })
+  const provider = askingBeforeDowntime(askingBeforeOlderFiles(opened, stages, session), stages, session, options)
+  const work = { stages, provider, intent, pauses, atPause }
+  const outcome = await applyStages(session, work, options).catch(async (error: unknown) => {
+    if (intent !== undefined && !session.signal.aborted) await warnOfUnfinished(session)
+    throw error
+  })
+  await recordMembers(session, outcome.observed, change)
+  await recordSecrets(session, await readSecrets(session, uses.secretsOf))
+  return outcome
+}
+
+/** If the operation has a record, it blocks all other commands, so print how to finish or cancel it. */
+export async function warnOfUnfinished({ state, connections, emit }: Session): Promise<void> {
+  const record = await state.record.read()
+  if (record !== undefined)
+    emit({ type: 'warning', message: `${record.name} is unfinished`, next: waysOut(record, unreachable(connections)) })
+}
+
+/**
+ * Records the members after each change, for later commands that look for the members of an ended cluster. An error does not fail the
+ * command, as the next change records them again.
+ */
+async function recordMembers(
+  { cluster, state }: Session,
+  observed: ObservedState,
+  { may, renewal }: ClusterChange,
+): Promise<void> {
+  const store = await state.openPki().catch(() => undefined)
+  if (store?.formed === undefined) return
+  const members = membersToRecord(cluster, observed, store.formed.members)
+  // Controllers with their own logins would store a new shared state in turns.
+  const isSame = withoutLogins(members) === withoutLogins(store.formed.members ?? []) && store.ended.length === 0
+  if (cluster.state === undefined || !isSame) await store.recordMembers(members).catch(() => {})
+  if (may !== 'restart' && renewal?.lastThird !== true) await recordApplied(store, cluster).catch(() => {})
+}
+
+function withoutLogins(members: readonly Node[]): string {
+  return JSON.stringify(members.map(({ ssh: { host, port }, ...member }) => ({ ...member, host, port })))
+}

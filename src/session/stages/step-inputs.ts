@@ -1,0 +1,81 @@
+import { suggest } from '../../base/suggest.ts'
+import type { EtcdStage } from '../../desired/state.ts'
+import { DeployError } from '../../base/errors.ts'
+import { observeHosts } from '../../observe/hosts.ts'
+import { isHealthy } from '../../observe/members.ts'
+import { reachedHosts } from '../../observe/state.ts'
+import type { ClusterChange } from './cluster-change.ts'
+import { refuseReplacedSecrets } from './replaced-secrets.ts'
+import type { Session } from '../session.ts'
+import type { Secret } from '../../base/secret.ts'
+import { featureFiles, type FeatureFiles } from '../../etcd/feature-files.ts'
+import type { Cluster, RevealSecret } from '../../inventory/model.ts'
+
+export type Inputs = NonNullable<ClusterChange['uses']>
+
+export const noInputs: Inputs = { binaries: false, secretsOf: [] }
+
+/** Returns the inputs of the controller that these stages use. */
+export function inputsOf(stages: readonly Pick<EtcdStage, 'steps'>[]): Inputs {
+  const inputs = stages.flatMap(({ steps }) => steps.flatMap((step) => step.inputs ?? []))
+  return {
+    binaries: inputs.some(({ binaries }) => binaries === true),
+    secretsOf: [...new Set(inputs.flatMap(({ files }) => files ?? []))],
+  }
+}
+
+/** Returns the secrets among these files, by their paths on the hosts. Throws if one cannot be read. */
+export async function readSecrets(
+  { cluster, reveal }: { cluster: Cluster; reveal: RevealSecret },
+  of: readonly FeatureFiles[] = featureFiles(),
+): Promise<ReadonlyMap<string, Secret>> {
+  const secrets = new Map<string, Secret>()
+  for (const file of of.flatMap((files) => files.list(cluster)))
+    if (file.kind === 'secret') secrets.set(file.path, await reveal(file.source))
+  return secrets
+}
+
+/**
+ * Leaves out the features whose secrets cannot be read, with a warning, if they are optional or a member is down: a missing secret must not
+ * keep members down. The hosts keep the secrets that they have.
+ */
+export async function withReadableSecrets(
+  session: Session,
+  of: readonly FeatureFiles[],
+  { areOptional }: { areOptional: boolean },
+): Promise<FeatureFiles[]> {
+  const readable: FeatureFiles[] = []
+  for (const files of of) {
+    try {
+      // An operation may have ended the old cluster by now, so it must not wait for an answer.
+      await refuseReplacedSecrets(session, await readSecrets(session, [files]), { mayAsk: !areOptional })
+      readable.push(files)
+    } catch (error) {
+      if (!(error instanceof DeployError) || session.signal.aborted) throw error
+      if (!areOptional && !(await hasMemberDown(session))) throw error
+      session.emit({
+        type: 'warning',
+        message: `${files.withoutSecrets}: ${error.message}`,
+        next: [...error.next, `then install them: ${suggest`up`}`],
+      })
+    }
+  }
+  return readable
+}
+
+/** Moves the steps that install the files of features behind all stages, where their failure is a warning. */
+export function withOptionalFiles(stages: readonly EtcdStage[]): EtcdStage[] {
+  return stages.map((stage) => {
+    const installed = inputsOf([stage]).secretsOf
+    if (installed.length === 0) return stage
+    const steps = stage.steps.filter(({ inputs }) => inputs?.files !== undefined)
+    const what = installed.map((files) => files.what).join(' and ')
+    const optional = { steps, what, next: `fix the cause, then run: ${suggest`up`}` }
+    return { ...stage, steps: stage.steps.filter((step) => !steps.includes(step)), optional }
+  })
+}
+
+async function hasMemberDown(session: Session): Promise<boolean> {
+  const hosts = reachedHosts(await observeHosts(session)).map(([, on]) => on)
+  return hosts.some(({ formed }) => formed !== undefined) && !hosts.every((on) => isHealthy(on))
+}

@@ -1,0 +1,79 @@
+import { shellFile } from '../../base/shell-file.ts'
+import { bytesContent } from '../../desired/file.ts'
+import type { EtcdChange, EtcdStep } from '../../desired/state.ts'
+import { layoutOf } from '../../etcd/layout.ts'
+import { loginLayoutOf } from '../../etcd/login/layout.ts'
+import type { Cluster, Node } from '../../inventory/model.ts'
+import { withOtherPassword } from '../../observe/login.ts'
+import { memberArguments } from '../../observe/members.ts'
+import type { ThrowawayRoot } from '../../pki/throwaway-root.ts'
+import { hostChange } from '../host-change.ts'
+import { memberState } from '../scripts/startup-failure.ts'
+
+/** A snapshot has the password that root had at its time, which may be forgotten. Sets the present one after a restore. */
+export const resetRootPassword: EtcdStep = {
+  name: 'password of root',
+  barrier: true,
+  next: ({ cluster, throwawayRoot }, observed) => {
+    const node = withOtherPassword(cluster, observed)
+    if (throwawayRoot === undefined || node === undefined) return []
+    return [passwordReset(cluster, node, throwawayRoot, 'the restored data has another one')]
+  },
+}
+
+/** Gives root the password that the host keeps. The member restarts twice. */
+export function passwordReset(cluster: Cluster, node: Node, throwawayRoot: ThrowawayRoot, why: string): EtcdChange {
+  const { user, group } = cluster.service
+  const { password } = loginLayoutOf(cluster)
+  const folder = folderOf(cluster)
+  const texts = {
+    'ca.crt': throwawayRoot.ca,
+    'root.crt': throwawayRoot.certificate,
+    'root.key': throwawayRoot.key.reveal(),
+  }
+  const files = Object.entries(texts).map(([file, text]) => {
+    return { path: `${folder}/${file}`, mode: 0o640, owner: 'root', group, content: bytesContent(Buffer.from(text)) }
+  })
+  const args = [folder, layoutOf(cluster).etcd, user, group, password, ...memberArguments(cluster, node)]
+  const what = 'set the present password of root'
+  return hostChange(node.name, {
+    what,
+    why,
+    script: { text: reset, args, files },
+    timeoutMs: 2 * node.timeouts.startMs + 180_000,
+    stateOf: memberState,
+    explain: ({ stderr }) => ({
+      host: node.name,
+      code: 'root-password-wrong',
+      message: 'the password of root could not be replaced',
+      tried: what,
+      answered: stderr.trim(),
+      next: [
+        'run the same command again; it also works with the password that the data has, in auth.root.password',
+        "if root was created with --no-password, it needs a certificate: tls: { mode: 'mutual' }",
+      ],
+    }),
+    after: ({ etcd, files: kept }) => ({
+      etcd: etcd && { ...etcd, login: { kind: 'accepted', sha256: kept.get(password)?.sha256 ?? '' } },
+    }),
+  })
+}
+
+/** Does nothing unless an interrupted `passwordReset` has stopped this member. */
+export function startAfterReset(cluster: Cluster, node: Node): EtcdChange {
+  return hostChange(node.name, {
+    what: 'start the member, if an interrupted run has stopped it',
+    why: 'it does not serve',
+    script: { text: start, args: [folderOf(cluster), ...memberArguments(cluster, node)] },
+    timeoutMs: node.timeouts.startMs + 180_000,
+    stateOf: memberState,
+    after: () => ({}),
+  })
+}
+
+function folderOf({ service }: Cluster): string {
+  return `/run/${service.name}-password-reset`
+}
+
+const start = shellFile(import.meta.url, '../start-after-reset.sh')
+const reset = shellFile(import.meta.url, './reset-root-password.sh')
