@@ -37,7 +37,7 @@ async function candidatesFor(root: CommandUnknownOpts, before: readonly string[]
   return argument !== undefined && /^nodes?$/.test(argument.name()) ? nodes() : []
 }
 
-interface Reading {
+interface TypedLine {
   command: CommandUnknownOpts
   /** The arguments of the command. */
   values: string[]
@@ -46,8 +46,8 @@ interface Reading {
   inventory: string | undefined
 }
 
-function read(root: CommandUnknownOpts, words: readonly string[]): Reading {
-  const reading: Reading = { command: root, values: [], open: undefined, inventory: undefined }
+function read(root: CommandUnknownOpts, words: readonly string[]): TypedLine {
+  const reading: TypedLine = { command: root, values: [], open: undefined, inventory: undefined }
   for (const word of words) {
     const { command, open } = reading
     reading.open = undefined

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DeployError } from '../base/errors.ts'
 import type { SshTarget } from '../inventory/model.ts'
-import { bestOf } from './preferred-success.ts'
+import { preferredSuccess } from './preferred-success.ts'
 import type { Attempting, LoginOptions } from './ssh2/client.ts'
 import { confirmOnce } from './known-hosts/confirm-once.ts'
 import { lookUp } from './known-hosts/host-key.ts'
@@ -32,7 +32,7 @@ export async function logInAtAny<C extends Connected, Way>(
     }).finally(() => confirm?.settled(index))
     return { target, abandon, connection }
   })
-  const best = await bestOf(
+  const best = await preferredSuccess(
     attempts.map(({ connection }) => connection),
     graceMs,
   )

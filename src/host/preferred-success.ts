@@ -2,7 +2,10 @@
  * Returns the index of the first attempt, in list order, that succeeds within `graceMs` after the fastest success. Returns undefined if all
  * attempts fail.
  */
-export async function bestOf(attempts: readonly Promise<unknown>[], graceMs: number): Promise<number | undefined> {
+export async function preferredSuccess(
+  attempts: readonly Promise<unknown>[],
+  graceMs: number,
+): Promise<number | undefined> {
   const { promise, resolve } = Promise.withResolvers<number | undefined>()
   const succeeded: (boolean | undefined)[] = attempts.map(() => undefined)
   let grace: NodeJS.Timeout | undefined

@@ -9,7 +9,7 @@ import type { PkiStore, StoredLeaf } from './store.ts'
  * Returns the certificate that a client without `deliver` is taken to have. After a renewal in `pki/`, this is the previous one, until the
  * user exports the new one or revokes the previous one.
  */
-export function handedOut(store: PkiStore, name: string): StoredLeaf | undefined {
+export function certificateAtClient(store: PkiStore, name: string): StoredLeaf | undefined {
   return kept(store, name) ?? newestOf(store, name)
 }
 

@@ -75,7 +75,7 @@ export function createAsk(asking: Asking): AskPerson {
   }
 }
 
-interface Reading {
+interface LineSource {
   input: NodeJS.ReadStream
   output: NodeJS.WriteStream
   signal: AbortSignal
@@ -83,7 +83,7 @@ interface Reading {
   echo: boolean
 }
 
-function readLine(prompt: string, { input, output, signal, interrupt, echo }: Reading): Promise<string> {
+function readLine(prompt: string, { input, output, signal, interrupt, echo }: LineSource): Promise<string> {
   signal.throwIfAborted()
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() })
   // Without echo, readline writes to a null stream. It must not know the prompt, or it would erase it.

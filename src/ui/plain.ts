@@ -12,7 +12,7 @@ import { secondsText } from './units.ts'
 type Progress = Extract<RunEvent, { type: 'progress' }>
 
 /** A task or change that is running. */
-interface Step {
+interface RunningWork {
   name: string | undefined
   host?: string
   begunMs: number
@@ -41,7 +41,7 @@ export function plainRenderer(
   options: { colors: Colors; verbose: boolean; now?: () => number },
 ): Renderer {
   const { colors, verbose, now = Date.now } = options
-  const steps = new Map<string, Step>()
+  const steps = new Map<string, RunningWork>()
   const timer = setInterval(printSilentSteps, 1000).unref()
   const printDiffs = diffPrinter(colors, 200)
   const filter = verbose ? undefined : brief()
@@ -75,7 +75,7 @@ export function plainRenderer(
     for (const line of filter?.rest() ?? []) print(remarkLine(line))
   }
 
-  function begun(name?: string): Step {
+  function begun(name?: string): RunningWork {
     return { name, begunMs: now(), dueMs: now() + firstMs }
   }
 

@@ -22,7 +22,7 @@ import { editMoves, isTakenBack, refuseUnsayable, takeMovesBack } from './edit-i
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded, reachedAt } from '../../session/operation/recorded-places.ts'
-import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '../../session/operation/run.ts'
 import type { LocalCluster } from '../../session/load-cluster.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { withoutNewNodes } from '../../session/without-new-nodes.ts'
@@ -73,7 +73,7 @@ export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
   return withSession({ command: operationName, reachAlso }, options, work)
 }
 
-async function decide(session: Session, options: ChangeIpOptions, found: Found): Promise<Plan | undefined> {
+async function decide(session: Session, options: ChangeIpOptions, found: BeforeRun): Promise<Plan | undefined> {
   const { cluster, emit } = session
   const { observed, own, suspended } = found
   if (own !== undefined) return planOf(session, options, found, await resumed(session, options, own))
@@ -152,7 +152,7 @@ function checkQuorum(cluster: Cluster, observed: ObservedState): Problem[] {
 function planOf(
   session: Session,
   options: ChangeIpOptions,
-  { observed, own, wasClaimed }: Found,
+  { observed, own, wasClaimed }: BeforeRun,
   record: OperationRecord,
 ): Plan {
   const { cluster, emit } = session

@@ -8,7 +8,7 @@ import { usageError, type ExitCode } from '../../base/errors.ts'
 import { observeHosts } from '../../observe/hosts.ts'
 import { abortLine } from '../../preflight/unfinished.ts'
 import { beginOperation, suspendIfPossible } from '../../session/operation/record.ts'
-import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '../../session/operation/run.ts'
 import { warnOfUnfinished } from '../../session/stages/run-stages.ts'
 import { withSession, type Reconnect, type Session } from '../../session/session.ts'
 import { LockedHosts } from './locked-hosts.ts'
@@ -49,7 +49,7 @@ function decide(
   session: Session,
   { options, reconnect }: { options: RollingOptions; reconnect: Reconnect },
   typed: Job | undefined,
-  { own, suspended, observed }: Found,
+  { own, suspended, observed }: BeforeRun,
 ): Plan | undefined {
   const { cluster, emit } = session
   const cancels = options.abort === true

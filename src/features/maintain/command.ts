@@ -11,7 +11,7 @@ import { withSession, type Session } from '../../session/session.ts'
 import { renewDue } from '../certificates/api.ts'
 import { defragmentUnused } from '../space/api.ts'
 import { currentStatus, type ClusterStatus } from '../status/api.ts'
-import { dueLines, dueWork, withoutNews, type Due } from './due.ts'
+import { dueLines, dueWork, withoutUnapplied, type Due } from './due.ts'
 import { findingsOf, type Facts, type MaintainFinding } from './findings.ts'
 import { intervalText, longestRunS } from './interval.ts'
 import { newestRecord, nextRecord, writeRecord, type LastRun } from './last-run.ts'
@@ -79,7 +79,7 @@ async function maintainCluster(
 ): Promise<ExitCode> {
   const { cluster, emit } = session
   const [before, another] = await Promise.all([currentStatus(session, options, 'maintain'), liveRun(session)])
-  const renewed = isRecorded ? cluster : withoutNews(cluster, before)
+  const renewed = isRecorded ? cluster : withoutUnapplied(cluster, before)
   const due = dueWork(renewed, store, before)
   const lines = dueLines(due)
   if (options.dryRun === true) {

@@ -43,7 +43,7 @@ export function dueLines(due: Due): string[] {
  * Leaves out what a renewal would otherwise apply of an inventory that may be edited: its revocations, and the machines of clients that
  * have no certificate yet.
  */
-export function withoutNews(cluster: Cluster, { status }: CurrentStatus): Cluster {
+export function withoutUnapplied(cluster: Cluster, { status }: CurrentStatus): Cluster {
   const deliveries = cluster.deliveries?.filter(({ client, machine, directory }) => {
     const found = status.deliveries?.find(
       (each) => each.client === client && each.host === machine.name && each.directory === directory,

@@ -1,7 +1,7 @@
 import { warningOf } from '../../base/errors.ts'
 import { suggest } from '../../base/suggest.ts'
 import type { Cluster } from '../../inventory/model.ts'
-import { handedOut } from '../../pki/certificate-at-client.ts'
+import { certificateAtClient } from '../../pki/certificate-at-client.ts'
 import { isInLastThird, daysLeft } from '../../pki/reissue.ts'
 import type { PkiStore } from '../../pki/store.ts'
 import { quotaProblems } from '../../preflight/quota.ts'
@@ -132,7 +132,7 @@ function endingCa({ cluster, store, status }: Facts): MaintainFinding[] {
 /** `status` reports these only near their end. */
 function notDelivered({ store, status }: Facts): MaintainFinding[] {
   return (status.clientCertificates ?? []).flatMap(({ client, due, next }) => {
-    const certificate = handedOut(store, client)?.certificate
+    const certificate = certificateAtClient(store, client)?.certificate
     if (due || certificate === undefined || !isInLastThird(certificate, new Date(status.time))) return []
     return [
       {

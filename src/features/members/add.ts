@@ -9,7 +9,7 @@ import type { ChangeOptions } from '../../session/options.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import {
   runOperation,
-  type Found,
+  type BeforeRun,
   type Operation,
   type OperationOptions,
   type Plan,
@@ -81,7 +81,7 @@ function planOf(
   session: Session,
   options: OperationOptions,
   [name = '', ...later]: readonly NodeName[],
-  { observed, own, suspended, wasClaimed }: Found,
+  { observed, own, suspended, wasClaimed }: BeforeRun,
 ): Plan | undefined {
   const { cluster, emit } = session
   const progress = joinProgress(cluster, name, observed)
@@ -122,7 +122,7 @@ function planOf(
 async function refuseLater(
   session: Session,
   names: readonly NodeName[],
-  { observed, suspended }: Pick<Found, 'observed' | 'suspended'>,
+  { observed, suspended }: Pick<BeforeRun, 'observed' | 'suspended'>,
 ): Promise<void> {
   const { cluster } = session
   for (const name of names.filter((each) => joinProgress(cluster, each, observed) === 'absent')) {

@@ -20,7 +20,7 @@ import { reportEndpoints } from '../../session/print-cluster.ts'
 import {
   runOperation,
   type EditedInventory,
-  type Found,
+  type BeforeRun,
   type OperationOptions,
   type Plan,
 } from '../../session/operation/run.ts'
@@ -118,7 +118,7 @@ async function planOf(
   whole: Session,
   options: OperationOptions,
   target: RemovedMember,
-  { observed, own, suspended, wasClaimed }: Found,
+  { observed, own, suspended, wasClaimed }: BeforeRun,
 ): Promise<Plan> {
   const session = amongMembers(whole, target.name, observed)
   const finish = suggest`member remove ${target.name}`
@@ -160,7 +160,7 @@ async function planOf(
 async function editInventory(
   session: Session,
   target: RemovedMember,
-  { observed, own, wasClaimed }: Omit<Found, 'suspended'>,
+  { observed, own, wasClaimed }: Omit<BeforeRun, 'suspended'>,
   keep: (more?: OperationRecord['args']) => Promise<void>,
 ): Promise<Pick<EditedInventory, 'open'>> {
   const { cluster, ask } = session

@@ -21,7 +21,7 @@ import { beginOperation, suspendIfPossible } from '../../session/operation/recor
 import { refuseEarly } from '../../session/stages/preflight-run.ts'
 import { reportEndpoints } from '../../session/print-cluster.ts'
 import { movesRecorded } from '../../session/operation/recorded-places.ts'
-import { runOperation, type Found, type OperationOptions, type Plan } from '../../session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '../../session/operation/run.ts'
 import type { LocalCluster } from '../../session/load-cluster.ts'
 import { withSession, type Session } from '../../session/session.ts'
 import { amongMembers } from '../../session/without-new-nodes.ts'
@@ -81,7 +81,7 @@ async function confirmReplacement(
   return confirmedIf(old === undefined || old.name === name || memberNamed(session.cluster, name, observed) === old)
 }
 
-function planOf(session: Session, options: ReplaceOptions, name: string, found: Found): Plan {
+function planOf(session: Session, options: ReplaceOptions, name: string, found: BeforeRun): Plan {
   const { cluster, emit, ask } = session
   const { observed, own, suspended, wasClaimed } = found
   const node = nodeNamed(cluster, name)
@@ -125,7 +125,7 @@ function newRecord(
   session: Session,
   options: ReplaceOptions,
   name: string,
-  { observed, suspended }: Found,
+  { observed, suspended }: BeforeRun,
 ): OperationRecord {
   const { cluster } = session
   const node = nodeNamed(cluster, name)

@@ -21,7 +21,7 @@ import { beginOperation, suspendIfPossible } from '../../session/operation/recor
 import { refuseEarly } from '../../session/stages/preflight-run.ts'
 import {
   runOperation,
-  type Found,
+  type BeforeRun,
   type Operation,
   type OperationOptions,
   type Plan,
@@ -105,7 +105,7 @@ async function decide(
   session: Session,
   options: OperationOptions,
   asked: Cluster | undefined,
-  found: Found,
+  found: BeforeRun,
 ): Promise<Plan | undefined> {
   const { observed, own } = found
   const isMember = ({ name }: Node): boolean => session.cluster.nodes.some((node) => node.name === name)
@@ -120,7 +120,7 @@ async function decide(
   return undefined
 }
 
-function newRecord({ cluster }: Session, { observed, suspended }: Found): OperationRecord | undefined {
+function newRecord({ cluster }: Session, { observed, suspended }: BeforeRun): OperationRecord | undefined {
   const way = wayTo(cluster, observed)
   if (way === undefined) return undefined
   const finish = suggest`upgrade`
@@ -168,7 +168,7 @@ function planOf(
   session: Session,
   desired: Session,
   options: OperationOptions,
-  { record, observed, own, isNamed }: Found & { record: OperationRecord; isNamed: boolean },
+  { record, observed, own, isNamed }: BeforeRun & { record: OperationRecord; isNamed: boolean },
 ): Plan {
   const way = wayRecorded(record)
   const isNew = own === undefined

@@ -83,13 +83,13 @@ function wayTo(
   return { found, through }
 }
 
-type Found<T> = { found: T } | { why: string }
+type Lookup<T> = { found: T } | { why: string }
 interface Missing {
   object: ObjectExpression
 }
 
 /** Unwraps an expression, and follows constants of the same file. */
-function plain(file: File, expression: Expression, name: string, through: string[]): Found<Expression> {
+function plain(file: File, expression: Expression, name: string, through: string[]): Lookup<Expression> {
   const found = unwrapped(expression)
   if (found.type === 'CallExpression') return { why: `${name} is computed (${lineOf(found)})` }
   if (found.type !== 'Identifier') return { found }
@@ -108,20 +108,20 @@ function isLiteral(expression: Expression): expression is Literal {
   return expression.type === 'StringLiteral' || expression.type === 'NumericLiteral'
 }
 
-function member(file: File, holder: Expression, key: Key, name: string): Found<Expression> | Missing {
+function member(file: File, holder: Expression, key: Key, name: string): Lookup<Expression> | Missing {
   if (holder.type === 'ObjectExpression' && typeof key === 'string') return property(file, holder, key, name)
   if (holder.type === 'ArrayExpression' && typeof key === 'number') return element(holder, key, name)
   return { why: `the parent of ${name} is computed (${lineOf(holder)})` }
 }
 
-function element({ elements }: ArrayExpression, index: number, name: string): Found<Expression> {
+function element({ elements }: ArrayExpression, index: number, name: string): Lookup<Expression> {
   const spread = elements.slice(0, index + 1).find((each) => each?.type === 'SpreadElement')
   if (spread) return { why: `${name} may come from a spread in the list (${lineOf(spread)})` }
   const found = elements[index]
   return found ? { found: found as Expression } : { why: `${name} is not set there` }
 }
 
-function property(file: File, object: ObjectExpression, key: string, name: string): Found<Expression> | Missing {
+function property(file: File, object: ObjectExpression, key: string, name: string): Lookup<Expression> | Missing {
   const at = object.properties.findLastIndex((each) => each.type !== 'SpreadElement' && keyOf(each) === key)
   const found = object.properties[at]
   const winner = object.properties.slice(at + 1).find((each) => mayHold(file, each, key))

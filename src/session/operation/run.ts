@@ -46,11 +46,11 @@ export interface Operation {
   /** Returns the part of another unfinished operation that is suspended until this one has ended. By default, the run is refused. */
   suspend?(other: OperationRecord, observed: ObservedState): OperationRecord | 'nothing' | 'in the way'
   /** Plans the run. Returns undefined if there is nothing to do, after it has printed the reason. */
-  decide(found: Found): Promise<Plan | undefined>
+  decide(found: BeforeRun): Promise<Plan | undefined>
 }
 
 /** The state before this run. */
-export interface Found {
+export interface BeforeRun {
   observed: ObservedState
   /** The record of the run that this one resumes. */
   own: OperationRecord | undefined
@@ -177,7 +177,7 @@ async function findRecords(
   session: Session,
   { name, isMeant, confirmClaim, suspend }: Operation,
   observed: ObservedState,
-): Promise<Omit<Found, 'observed'>> {
+): Promise<Omit<BeforeRun, 'observed'>> {
   const { cluster } = session
   const record = await recordedOperation(session.state, observed)
   if (record === undefined) return { own: undefined, suspended: undefined }

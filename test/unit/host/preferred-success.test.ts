@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { bestOf } from '../../../src/host/preferred-success.ts'
+import { preferredSuccess } from '../../../src/host/preferred-success.ts'
 
 const graceMs = 300
 
@@ -25,7 +25,7 @@ it.each([
   [['after 20: fails', 'after 0: fails', 'after 60'], 2, 'at once'],
 ])('of %j, number %s is chosen, %s', async (texts, expected, when) => {
   const begunMs = performance.now()
-  expect(await bestOf(texts.map(attempt), graceMs)).toBe(expected)
+  expect(await preferredSuccess(texts.map(attempt), graceMs)).toBe(expected)
   const tookMs = performance.now() - begunMs
   if (when === 'after the grace') expect(tookMs).toBeGreaterThanOrEqual(graceMs - 5)
   else expect(tookMs).toBeLessThan(graceMs)

@@ -16,7 +16,7 @@ import { reached, reachedHosts, type ObservedState } from '../../../observe/stat
 import { confirmQuorumImpact, notConfirmed } from '../../../session/confirm.ts'
 import { observeMembers } from '../../../session/found/observe-members.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
-import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
 import { checkSameData } from '../../../session/stages/same-data.ts'
 import { runStages } from '../../../session/stages/run-stages.ts'
 import { withSession, type Session } from '../../../session/session.ts'
@@ -77,7 +77,7 @@ async function observeAsRoot(
 async function decide(
   session: Session,
   options: ConvertOptions,
-  { observed, own, wasClaimed, isRootLent }: Found & { isRootLent: boolean },
+  { observed, own, wasClaimed, isRootLent }: BeforeRun & { isRootLent: boolean },
 ): Promise<Plan | undefined> {
   const { cluster, emit, ask } = session
   const open = reachedHosts(observed).flatMap(([name, on]) =>

@@ -72,9 +72,9 @@ function ofMember(member: SurveyedMember, survey: Survey, now: Date): Obstacle[]
   ]
 }
 
-type Found = (message: string, next: string) => Obstacle[]
+type MakeObstacle = (message: string, next: string) => Obstacle[]
 
-function loginOf(etcd: FoundEtcd, { members, hasPassword }: Survey, now: Date, found: Found): Obstacle[] {
+function loginOf(etcd: FoundEtcd, { members, hasPassword }: Survey, now: Date, found: MakeObstacle): Obstacle[] {
   if (!logsInByCertificate(etcd))
     return hasPassword === true
       ? []
@@ -87,7 +87,7 @@ function loginOf(etcd: FoundEtcd, { members, hasPassword }: Survey, now: Date, f
   )
 }
 
-function portsOf({ settings }: FoundEtcd, found: Found): Obstacle[] {
+function portsOf({ settings }: FoundEtcd, found: MakeObstacle): Obstacle[] {
   const ports = new Set(socketsIn(settings['listen-client-urls'] ?? '').map(({ port }) => port))
   if (ports.size < 2) return []
   return found(

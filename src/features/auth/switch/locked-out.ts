@@ -3,7 +3,7 @@ import { isClientRevoked, usableClients } from '../../../desired/revoked-clients
 import { logsInByCertificate } from '../../../etcd/login/layout.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import type { Auth, Cluster } from '../../../inventory/model.ts'
-import { handedOut } from '../../../pki/certificate-at-client.ts'
+import { certificateAtClient } from '../../../pki/certificate-at-client.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { Session } from '../../../session/session.ts'
 import type { FoundAuth } from '../users/read.ts'
@@ -21,7 +21,7 @@ export function clientsOf({ tls, deliveries = [] }: Cluster, store: PkiStore | u
   return [...new Set([...usableClients(store), ...declared.keys()])]
     .filter((name) => !isClientRevoked(store, { name, kind: 'client' }))
     .map((name) => {
-      const leaf = deliveries.some(({ client }) => client === name) ? undefined : handedOut(store, name)
+      const leaf = deliveries.some(({ client }) => client === name) ? undefined : certificateAtClient(store, name)
       return { name, cn: leaf === undefined ? declared.get(name)?.cn || undefined : leaf.certificate.name.cn }
     })
 }

@@ -17,7 +17,7 @@ import { refuseMismatch } from '../../../session/stages/preflight-run.ts'
 import { proveCertificates } from '../verify.ts'
 import type { RotateOptions } from './command.ts'
 import { deliverAtPause } from './pause-for-clients.ts'
-import { runOperation, type Found, type Plan } from '../../../session/operation/run.ts'
+import { runOperation, type BeforeRun, type Plan } from '../../../session/operation/run.ts'
 import { PauseDeliveries } from '../pause-deliveries.ts'
 import { confirmRestarts } from '../../../session/confirm.ts'
 import { areAllHealthy } from '../../../observe/all-healthy.ts'
@@ -69,7 +69,7 @@ async function decide(
   session: Session,
   options: RotateOptions,
   store: PkiStore,
-  { observed, own }: Found,
+  { observed, own }: BeforeRun,
 ): Promise<Plan | undefined> {
   const { cluster, emit } = session
   const deliveries = new PauseDeliveries(cluster, options)

@@ -30,12 +30,12 @@ interface Json {
   certificateRequests?: CertificateRequestStatus[]
 }
 
-interface Found {
+interface SignerFindings {
   requests: CertificateRequestStatus[]
   warnings: StatusWarning[]
 }
 
-export const signerSection: StatusSection<Json, Found> = {
+export const signerSection: StatusSection<Json, SignerFindings> = {
   read: ({ cluster }, pki) => Promise.resolve(signerStatus(cluster, pki, new Date())),
   evaluate: (_, { requests, warnings } = { requests: [], warnings: [] }) => ({
     json: requests.length === 0 ? {} : { certificateRequests: requests },
@@ -45,7 +45,7 @@ export const signerSection: StatusSection<Json, Found> = {
   lines: requestLines,
 }
 
-export function signerStatus(cluster: Cluster, store: PkiStore | undefined, now: Date): Found {
+export function signerStatus(cluster: Cluster, store: PkiStore | undefined, now: Date): SignerFindings {
   if (store === undefined || cluster.tls.mode === 'off') return { requests: [], warnings: [] }
   const warnings = signerDifferences(store).map(({ code, message, next = [] }): StatusWarning => {
     return { code, host: undefined, message, next: [next].flat(), needsAttention: true }

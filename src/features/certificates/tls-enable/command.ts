@@ -14,7 +14,7 @@ import { PauseDeliveries } from '../pause-deliveries.ts'
 import { editInventoryFile } from '../../../session/inventory/edit.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
 import { refuseEarly } from '../../../session/stages/preflight-run.ts'
-import { runOperation, type Found, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '../../../session/operation/run.ts'
 import { withSession, type Session } from '../../../session/session.ts'
 import { withoutNewNodes } from '../../../session/without-new-nodes.ts'
 import { afterRun, checkAfterRun, type AfterRunOptions } from '../../../session/after-run.ts'
@@ -51,7 +51,7 @@ async function undo(session: Session): Promise<void> {
 async function decide(
   whole: Session,
   options: TlsEnableOptions,
-  { observed: all, own }: Found,
+  { observed: all, own }: BeforeRun,
 ): Promise<Plan | undefined> {
   const session = withoutNewNodes(whole, all)
   const observed = hostsOf(session.cluster, all)

@@ -2,7 +2,7 @@ import { suggest } from '../../../base/suggest.ts'
 import { usableClients } from '../../../desired/revoked-clients.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { followsLifetime } from '../../../observe/follows-lifetime.ts'
-import { handedOut } from '../../../pki/certificate-at-client.ts'
+import { certificateAtClient } from '../../../pki/certificate-at-client.ts'
 import { daysLeft, isDue } from '../../../pki/reissue.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { StatusSection } from '../../../session/status-section.ts'
@@ -44,7 +44,7 @@ export function clientCertificates(
   return usableClients(store)
     .filter((name) => !deliveries.some(({ client }) => client === name))
     .flatMap((client) => {
-      const leaf = handedOut(store, client)
+      const leaf = certificateAtClient(store, client)
       if (leaf === undefined) return []
       const { certificate } = leaf
       const days = daysLeft(certificate, now)

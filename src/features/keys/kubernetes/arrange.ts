@@ -2,7 +2,7 @@ import { refusedError } from '../../../base/errors.ts'
 import type { KeySpool } from '../../../etcd/kv/spool.ts'
 import { countText } from '../../../ui/units.ts'
 import { leaveOut, type Reason } from '../restore/left-out.ts'
-import type { Step } from '../restore/steps.ts'
+import type { KeyWrite } from '../restore/steps.ts'
 import type { Remarks } from '../restore/undo-file.ts'
 import { firstOf, type KeySearch } from '../selection.ts'
 import { shown } from './label.ts'
@@ -32,7 +32,7 @@ interface Held extends Item {
 /**
  * Leaves out the steps that would harm Kubernetes, and orders its others. The keys of other programs pass unchanged.
  */
-export async function* arranged(steps: AsyncIterable<Step>, arranging: Arranging): AsyncGenerator<Step> {
+export async function* arranged(steps: AsyncIterable<KeyWrite>, arranging: Arranging): AsyncGenerator<KeyWrite> {
   const { search, now, remarks } = arranging
   const [held, values]: [Held[], KeySpool] = [[], search.newSpool()]
   let index = 0
@@ -52,7 +52,7 @@ export async function* arranged(steps: AsyncIterable<Step>, arranging: Arranging
   for (const [{ key }, reason] of reasons) leaveOut(remarks, reason, key)
   const kept = held.filter((item) => !reasons.has(item))
   const layers = layersOf(kept.filter(({ isDeletion }) => !isDeletion))
-  const stepOf = ({ key, guard }: Held): Step => ({
+  const stepOf = ({ key, guard }: Held): KeyWrite => ({
     key,
     guard,
     before: now.valueOfKey(key),

@@ -1,7 +1,7 @@
 import { keyText } from '../key-text.ts'
 import { kubernetesObject, labelOf } from '../kubernetes/label.ts'
 import { firstOf, keysText, type Selection } from '../selection.ts'
-import { requestBytes, type Step } from './steps.ts'
+import { requestBytes, type KeyWrite } from './steps.ts'
 
 type Action = 'bring back' | 'reset' | 'delete'
 
@@ -33,7 +33,7 @@ export class Preview {
     this.#selection = selection
   }
 
-  add(step: Step): void {
+  add(step: KeyWrite): void {
     const { key, before, after } = step
     this.count++
     // A record has a header, and the pages of the database are not full.
@@ -54,7 +54,7 @@ export class Preview {
     else if (tally.directories.size < mostDirectories) tally.directories.set(name, { example: label(), count: 1 })
   }
 
-  async *counting(steps: AsyncIterable<Step>): AsyncGenerator<Step> {
+  async *counting(steps: AsyncIterable<KeyWrite>): AsyncGenerator<KeyWrite> {
     for await (const step of steps) {
       this.add(step)
       yield step

@@ -4,7 +4,7 @@ import { leaveOut, type Omissions } from './left-out.ts'
 import type { UndoFile } from './undo-file.ts'
 
 /** One write. A missing value means that the key does not exist. */
-export interface Step {
+export interface KeyWrite {
   key: Buffer
   /** The revision that the key must still have. 0 if it must not exist. */
   guard: number
@@ -17,7 +17,7 @@ export async function* restoreSteps(
   { old, now }: { old: KeySpool; now: KeySpool },
   { overwrite, prune }: { overwrite?: true; prune?: true },
   omissions: Omissions,
-): AsyncGenerator<Step> {
+): AsyncGenerator<KeyWrite> {
   for await (const { kind, key, past, present, hasLease } of differences(old, now)) {
     if (hasLease) leaveOut(omissions, 'leased', key)
     else if (kind === 'changed' && overwrite !== true) leaveOut(omissions, 'changed', key)
@@ -33,7 +33,7 @@ export async function* restoreSteps(
 }
 
 /** The writes that reverse those of an earlier restore, for the keys that are still as it has left them. */
-export async function* undoSteps(file: UndoFile, now: KeySpool, omissions: Omissions): AsyncGenerator<Step> {
+export async function* undoSteps(file: UndoFile, now: KeySpool, omissions: Omissions): AsyncGenerator<KeyWrite> {
   const { sent, outcomes } = await file.progress()
   for await (const { index, key, before, after } of file.steps()) {
     const revision = outcomes.get(index)
@@ -55,6 +55,6 @@ export function isSame(one: Buffer | undefined, other: Buffer | undefined): bool
 /**
  * The size that a step adds to a request, where the key stands in the guard, the write and the read after a conflict.
  */
-export function requestBytes({ key, after }: Step): number {
+export function requestBytes({ key, after }: KeyWrite): number {
   return 3 * key.length + (after?.length ?? 0) + 48
 }

@@ -7,7 +7,7 @@ import { createFile, removePath, renamePath, syncPath } from '../../../base/dura
 import { usageError, type DeployError } from '../../../base/errors.ts'
 import { claimPart } from '../../../transfer/part-files.ts'
 import { nothingLeftOut, reasons, type Omissions } from './left-out.ts'
-import type { Step } from './steps.ts'
+import type { KeyWrite } from './steps.ts'
 
 const headerSchema = z.object({
   format: z.literal('etcd-deploy keys restore 1'),
@@ -28,7 +28,7 @@ const headerSchema = z.object({
 })
 
 export type Header = Omit<z.infer<typeof headerSchema>, 'format'>
-export type NumberedStep = Step & { index: number }
+export type NumberedStep = KeyWrite & { index: number }
 
 /** What the plan has found besides its steps. */
 export interface Remarks extends Omissions {
@@ -65,7 +65,12 @@ export class UndoFile {
   }
 
   /** Writes a hidden file, which `begin` or `discard` must follow. `remarks` is read after the last step. */
-  static async write(folder: string, header: Header, steps: AsyncIterable<Step>, remarks: Remarks): Promise<UndoFile> {
+  static async write(
+    folder: string,
+    header: Header,
+    steps: AsyncIterable<KeyWrite>,
+    remarks: Remarks,
+  ): Promise<UndoFile> {
     const { path } = await claimPart(folder, 'keys.undo', false)
     try {
       await writeFile(path, textOf(header, steps, remarks), { mode: 0o600, flag: 'wx', flush: true })
@@ -188,7 +193,7 @@ const entrySchema = z.union([
 const longestLine = 80 * 2 ** 20
 const where = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'
 
-async function* textOf(header: Header, steps: AsyncIterable<Step>, remarks: Remarks): AsyncGenerator<string> {
+async function* textOf(header: Header, steps: AsyncIterable<KeyWrite>, remarks: Remarks): AsyncGenerator<string> {
   let text = `${JSON.stringify({ format: headerSchema.shape.format.value, ...header })}\n`
   let count = 0
   for await (const { key, guard, before, after } of steps) {

@@ -13,7 +13,7 @@ import { baseFor, markAt, marksOf, warnOfGap } from '../moments.ts'
 import type { Past, Wanted } from './model.ts'
 import { shareNoMember } from './origin.ts'
 import { NotInSnapshot, readBackup, readFrom } from './snapshot.ts'
-import { readRevision, type Reading } from './spools.ts'
+import { readRevision, type KeysToSpool } from './spools.ts'
 import type { Timeline } from './timeline.ts'
 
 /** A connection to the cluster that serves. */
@@ -27,7 +27,7 @@ export interface Serving {
   timeline(): Promise<Timeline>
 }
 
-export interface Search extends Reading {
+export interface Search extends KeysToSpool {
   session: Session
   member: Serving
   /** The arguments that select the same keys in a suggested command. */

@@ -18,7 +18,7 @@ import { backupName, findBackup } from '../backups/read-backups.ts'
 import { unpackedSnapshot } from '../backups/unpack.ts'
 import type { Past, Wanted } from './model.ts'
 import { memberIdsIn } from './origin.ts'
-import type { Reading } from './spools.ts'
+import type { KeysToSpool } from './spools.ts'
 
 type From = Extract<Wanted, { kind: 'from' }>
 
@@ -29,7 +29,7 @@ export function isFile({ from }: From): boolean {
   return existsSync(from) || backupName(from) === undefined
 }
 
-export async function readFrom(session: Session, wanted: From, reading: Reading): Promise<Past> {
+export async function readFrom(session: Session, wanted: From, reading: KeysToSpool): Promise<Past> {
   if (isFile(wanted))
     return task(session.emit, { id: 'file', what: `read ${wanted.from}` }, (onProgress) =>
       readFile(wanted, reading, { onProgress, signal: session.signal }),
@@ -42,7 +42,7 @@ export async function readFrom(session: Session, wanted: From, reading: Reading)
 
 export async function readFile(
   { from, revision, skipHashCheck }: From,
-  reading: Reading,
+  reading: KeysToSpool,
   options: { onProgress: OnProgress; signal?: AbortSignal },
 ): Promise<Past> {
   const { path, remove } = await unpackedSnapshot(from)
@@ -58,7 +58,7 @@ export async function readBackup(
   session: Session,
   backup: BackupJson,
   revision: number | undefined,
-  reading: Reading,
+  reading: KeysToSpool,
 ): Promise<Past> {
   const { path } = await claimPart(session.state.snapshotFolder(), 'keys.db', false)
   try {
@@ -76,7 +76,7 @@ export async function readBackup(
 async function readSnapshot(
   path: string,
   source: { kind: 'file' | 'backup'; name: string; revision: number | undefined },
-  { range, pattern, traced, newSpool }: Reading,
+  { range, pattern, traced, newSpool }: KeysToSpool,
   options: ReadOptions,
 ): Promise<Past> {
   const { revision: lastChange, totalSizeBytes: sizeBytes } = await snapshotStatus(path, options)

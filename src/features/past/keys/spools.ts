@@ -18,7 +18,7 @@ export interface Keys extends KeySet {
   narrow?: (kv: KvClient, revision: number) => Promise<KeyRange[]>
 }
 
-export interface Reading extends Keys {
+export interface KeysToSpool extends Keys {
   newSpool: NewSpool
 }
 
@@ -61,7 +61,11 @@ export async function withSpools<T>(folder: string, work: (newSpool: NewSpool) =
 }
 
 /** Returns undefined if etcd compacts the revision before the last page. */
-export async function readRevision(kv: KvClient, reading: Reading, revision: number): Promise<KeySpool | undefined> {
+export async function readRevision(
+  kv: KvClient,
+  reading: KeysToSpool,
+  revision: number,
+): Promise<KeySpool | undefined> {
   const spool = reading.newSpool()
   try {
     await eachKey(kv, reading, { revision }, (each) => spool.put(each))
@@ -77,7 +81,7 @@ export interface Present {
   spool: KeySpool
 }
 
-export async function readPresent(kv: KvClient, reading: Reading): Promise<Present> {
+export async function readPresent(kv: KvClient, reading: KeysToSpool): Promise<Present> {
   for (let tries = 0; tries < 3; tries++) {
     const { revision } = await kv.head()
     const spool = await readRevision(kv, reading, revision)

@@ -8,7 +8,7 @@ import type { Session } from '../../../session/session.ts'
 import { checkNoneLost, lostMembers } from '../on-hosts/lost-members.ts'
 import { namedGone } from '../restore/gone.ts'
 import { restorationOf } from '../restore/recorded.ts'
-import type { Reading } from '../restore/run.ts'
+import type { BeforeRestore } from '../restore/run.ts'
 import type { RecoverOptions } from './command.ts'
 
 /**
@@ -18,7 +18,7 @@ import type { RecoverOptions } from './command.ts'
 export async function lostRestore(
   session: Session,
   options: RecoverOptions,
-  { observed, own }: Reading,
+  { observed, own }: BeforeRestore,
   store: PkiStore | undefined,
 ): Promise<OperationRecord | undefined> {
   const { cluster, state } = session

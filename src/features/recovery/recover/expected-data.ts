@@ -8,13 +8,13 @@ import { databasesOn, type Place } from '../users/read.ts'
 import { largestDatabase } from '../restore/database-sizes.ts'
 import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
 import type { Session } from '../../../session/session.ts'
-import { readable, type Found } from './sources.ts'
+import { readable, type FoundSource } from './sources.ts'
 
 /** Describes the data that `recover` will restore, as far as this is possible before the survivors are stopped. */
 export async function expectedData(
   session: Session,
   observed: ObservedState,
-  sources: readonly Found[],
+  sources: readonly FoundSource[],
   from: string | undefined,
 ): Promise<SnapshotFacts | Data> {
   const usable = sources.filter(({ name, isOfOtherCluster }) =>
@@ -46,7 +46,7 @@ export async function placeOf(
 }
 
 /** The warnings of a replay belong before the question. Its failure matters only if it is chosen, and is reported then. */
-async function replayIfNewest(session: Session, sources: readonly Found[]): Promise<void> {
+async function replayIfNewest(session: Session, sources: readonly FoundSource[]): Promise<void> {
   const replay = sources.find(({ point }) => point?.replay !== undefined)
   if (replay === undefined) return
   if (sources.some(({ kind, revision = 0 }) => kind === 'survivor' && revision >= (replay.revision ?? 0))) return

@@ -32,7 +32,7 @@ import { namesOf } from '../restore/members.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
-import type { Leave, Reading } from '../restore/run.ts'
+import type { Leave, BeforeRestore } from '../restore/run.ts'
 import { situationOf, type Situation } from '../restore/situation.ts'
 import type { Session } from '../../../session/session.ts'
 import { announceUsers } from '../users/announce.ts'
@@ -48,7 +48,7 @@ import { recoverName } from '../operation-names.ts'
 export async function planRecovery(
   whole: Session,
   options: RecoverOptions,
-  read: Reading,
+  read: BeforeRestore,
   leave: Leave,
 ): Promise<Plan> {
   await refuseLiveRun(whole)

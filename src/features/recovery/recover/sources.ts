@@ -51,10 +51,10 @@ export interface Search {
   attempts: readonly Pick<Restoration, 'clusterId' | 'survivors'>[]
 }
 
-export type Found = Source & { backup?: BackupJson; remarks?: Problem[]; data?: Data; point?: Point }
+export type FoundSource = Source & { backup?: BackupJson; remarks?: Problem[]; data?: Data; point?: Point }
 
 /** Lists the survivors, the newest backups of this and the previous cluster, and the source that the user has named. Changes no host. */
-export async function findSources(session: Session, search: Search): Promise<Found[]> {
+export async function findSources(session: Session, search: Search): Promise<FoundSource[]> {
   const { clusterId, from, skipHashCheck } = search
   const survivors = await survivorsWithData(session, search)
   const renamed = await renamedData(session, search, survivors)
@@ -79,7 +79,7 @@ export async function findSources(session: Session, search: Search): Promise<Fou
 }
 
 /** Tests a file or a backup. The source keeps the result, so that this happens only once for a backup. */
-export async function readable(session: Session, source: Found): Promise<Data> {
+export async function readable(session: Session, source: FoundSource): Promise<Data> {
   const { name, backup, remarks = [], point } = source
   if (point !== undefined && source.data === undefined) {
     refuse(session, remarks)
@@ -99,9 +99,9 @@ export async function readable(session: Session, source: Found): Promise<Data> {
   return source.data
 }
 
-async function survivorsWithData(session: Session, { observed, clusterId, attempts }: Search): Promise<Found[]> {
+async function survivorsWithData(session: Session, { observed, clusterId, attempts }: Search): Promise<FoundSource[]> {
   const wereJoining = attempts.some((attempt) => attempt.clusterId !== clusterId)
-  const found = survivorsOf(session.cluster, observed).map(async (name): Promise<Found[]> => {
+  const found = survivorsOf(session.cluster, observed).map(async (name): Promise<FoundSource[]> => {
     if (wereJoining && (await isEmptyLearner(session, name))) return []
     const revision = reached(observed, name)?.etcd?.status?.revision
     return [{ kind: 'survivor', name, label: name, revision: revision === undefined ? undefined : Number(revision) }]
@@ -118,7 +118,7 @@ async function isEmptyLearner(session: Session, name: NodeName): Promise<boolean
 }
 
 /** The data of the other survivors, which an attempt has renamed before it lost its first member. */
-async function renamedData(session: Session, search: Search, live: readonly Found[]): Promise<Found[]> {
+async function renamedData(session: Session, search: Search, live: readonly FoundSource[]): Promise<FoundSource[]> {
   const { cluster } = session
   const places = cluster.nodes.flatMap(({ name: host }) => {
     const [on, attempt] = [
@@ -130,7 +130,7 @@ async function renamedData(session: Session, search: Search, live: readonly Foun
     return [{ host, path: `${folder}/snap/db`, isOfOtherCluster: attempt.clusterId !== search.clusterId }]
   })
   const examined = await examineDatabases(session, places)
-  return places.flatMap(({ host, isOfOtherCluster }, index): Found[] => {
+  return places.flatMap(({ host, isOfOtherCluster }, index): FoundSource[] => {
     const result = examined[index]
     const label = `renamed data of ${host}${isOfOtherCluster ? ', of an earlier cluster' : ''}`
     return result === undefined || 'broken' in result
@@ -139,7 +139,11 @@ async function renamedData(session: Session, search: Search, live: readonly Foun
   })
 }
 
-async function backups(session: Session, { clusterId, from, journal }: Search, survivors: number): Promise<Found[]> {
+async function backups(
+  session: Session,
+  { clusterId, from, journal }: Search,
+  survivors: number,
+): Promise<FoundSource[]> {
   if (session.cluster.backup === undefined) return []
   const { backups: all, unread } = await readListing(session)
   const own = newestGood(all, clusterId)
@@ -151,7 +155,7 @@ async function backups(session: Session, { clusterId, from, journal }: Search, s
   const base = own ?? previous
   const isWanted = journal && base !== undefined && (from === undefined || from === nameWithJournal(base))
   const replay = isWanted ? await allAfter(session, archive, base) : undefined
-  const continued: Found[] = []
+  const continued: FoundSource[] = []
   if (base !== undefined && replay !== undefined) {
     const source = sourceAt({ archive, backup: base, replay }, nameWithJournal(base))
     const isOfOtherCluster = base !== own
@@ -161,7 +165,7 @@ async function backups(session: Session, { clusterId, from, journal }: Search, s
   }
   const alone = all
     .filter((backup) => backup === own || backup === previous || backup.name === from)
-    .map((backup): Found => {
+    .map((backup): FoundSource => {
       const { name, revision, keys } = backup
       const isOfOtherCluster = backup.clusterId !== clusterId
       const label = `backup ${name}${isOfOtherCluster ? ' of an earlier cluster' : ''}`
@@ -175,14 +179,14 @@ function nameWithJournal({ name }: BackupJson): string {
   return `${name}+journal`
 }
 
-function sourceAt(point: Point, name: string): Found {
+function sourceAt(point: Point, name: string): FoundSource {
   const { backup, replay } = point
   const label = `backup ${backup.name}${replay === undefined ? '' : ' with the journal'}`
   return { kind: 'file', name, label, revision: replay?.revision ?? backup.revision, point }
 }
 
 /** Keeps a copy of a file that is packed or has no checksum, which a resumed run needs. */
-async function localFile(session: Session, name: string, copy: string, skipHashCheck: boolean): Promise<Found> {
+async function localFile(session: Session, name: string, copy: string, skipHashCheck: boolean): Promise<FoundSource> {
   const { path, remove } = await unpackedSnapshot(name)
   try {
     const given = await readSnapshot(session, path, { skipHashCheck })

@@ -19,7 +19,7 @@ import type { Restoration } from '../restore/recorded.ts'
 import type { SnapshotFacts } from '../restore/snapshot-fits.ts'
 import { testFile } from '../restore/test-file.ts'
 import { chooseSource, sourceText } from './choose.ts'
-import { readable, type Found, type Search } from './sources.ts'
+import { readable, type FoundSource, type Search } from './sources.ts'
 import { settleSurvivors } from './survivors.ts'
 
 type Taken = Required<Pick<Restoration, 'source' | 'onHost' | 'copy'>>
@@ -27,7 +27,7 @@ type Taken = Required<Pick<Restoration, 'source' | 'onHost' | 'copy'>>
 /** Stops the survivors, compares their data with the other sources, and brings the chosen data to where the restore needs it. */
 export async function takeNewest(
   session: Session,
-  found: readonly Found[],
+  found: readonly FoundSource[],
   search: Search,
   expected: SnapshotFacts,
 ): Promise<Taken> {
@@ -48,10 +48,10 @@ export async function takeNewest(
 
 async function choose(
   session: Session,
-  found: readonly Found[],
+  found: readonly FoundSource[],
   { observed, clusterId, from, command }: Search,
   onHosts: boolean,
-): Promise<Found & { data: Data }> {
+): Promise<FoundSource & { data: Data }> {
   const { emit } = session
   const doubts = await settleSurvivors(session, observed)
   const names = found
@@ -81,9 +81,9 @@ async function choose(
   return { ...chosen, data }
 }
 
-type Reading = Pick<Found, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'>
+type SurvivorData = Pick<FoundSource, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'>
 
-async function readOnHosts(session: Session, names: readonly NodeName[]): Promise<Reading[]> {
+async function readOnHosts(session: Session, names: readonly NodeName[]): Promise<SurvivorData[]> {
   const places = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
   return (await examineDatabases(session, places)).map((each) => ('broken' in each ? unreadable(each.broken) : each))
 }
@@ -92,12 +92,12 @@ async function readCopies(
   session: Session,
   names: readonly NodeName[],
   copyOf: (name: NodeName) => string,
-): Promise<Reading[]> {
+): Promise<SurvivorData[]> {
   for (const name of names) await copyDatabase(session, name, copyOf(name))
   return Promise.all(names.map((name) => readCopy(copyOf(name), session.signal)))
 }
 
-async function readCopy(file: string, signal: AbortSignal): Promise<Reading> {
+async function readCopy(file: string, signal: AbortSignal): Promise<SurvivorData> {
   const live = new LiveSum()
   try {
     const data = await snapshotStatus(file, { signal, onRevision: live.add })
@@ -108,6 +108,6 @@ async function readCopy(file: string, signal: AbortSignal): Promise<Reading> {
   }
 }
 
-function unreadable(cause: string): Reading {
+function unreadable(cause: string): SurvivorData {
   return { revision: undefined, doubt: `its database cannot be read (${cause})` }
 }

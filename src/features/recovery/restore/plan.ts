@@ -9,7 +9,7 @@ import { forgetStopped } from '../../../session/forget-ended.ts'
 import { removeFromInventory } from '../../../session/inventory/remove-nodes.ts'
 import { liveRun } from '../../../session/live-run.ts'
 import { beginOperation } from '../../../session/operation/record.ts'
-import type { Found, Plan } from '../../../session/operation/run.ts'
+import type { BeforeRun, Plan } from '../../../session/operation/run.ts'
 import { reportEndpoints } from '../../../session/print-cluster.ts'
 import type { Session } from '../../../session/session.ts'
 import { withLocks } from '../../../session/with-locks.ts'
@@ -23,7 +23,7 @@ import { highestRevision } from '../../../observe/data/highest-revision.ts'
 /** The record of a new or resumed restore or recovery. */
 export async function recordOf(
   whole: Session,
-  found: Found,
+  found: BeforeRun,
   { session, clusterId, gone, survivors, earlier, store }: Situation,
   { name, finish, args: own }: Pick<OperationRecord, 'name' | 'finish' | 'args'>,
 ): Promise<OperationRecord> {

@@ -10,10 +10,10 @@ import type { Session } from '../../../session/session.ts'
 import { mayHaveServed } from '../on-hosts/lost-members.ts'
 import { isAmong, missingMembers, oldMembers, survivorsOf } from './members.ts'
 import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
-import type { Reading } from './run.ts'
+import type { BeforeRestore } from './run.ts'
 
 /** What a restore or a recovery finds, also one that resumes. */
-export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'>, Pick<Reading, 'asked'> {
+export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'>, Pick<BeforeRestore, 'asked'> {
   /** Only the hosts of the new cluster. */
   session: Session
   observed: ObservedState
@@ -33,7 +33,7 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
 /** `present`: the ID of the cluster that a new operation would replace. */
 export function situationOf(
   whole: Session,
-  { observed: all, own, asked }: Reading,
+  { observed: all, own, asked }: BeforeRestore,
   store: PkiStore | undefined,
   present: string | undefined,
 ): Situation {

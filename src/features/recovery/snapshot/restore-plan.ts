@@ -33,7 +33,7 @@ import {
 } from '../restore/plan.ts'
 import { restorationOf, startOver, type Restoration } from '../restore/recorded.ts'
 import { raiseFor, revisionsText } from '../restore/revision.ts'
-import type { Leave, Reading } from '../restore/run.ts'
+import type { Leave, BeforeRestore } from '../restore/run.ts'
 import { checkSameMembers, situationOf, type Situation } from '../restore/situation.ts'
 import { rescueWrites } from '../restore/start-over.ts'
 import { testFile } from '../restore/test-file.ts'
@@ -51,7 +51,7 @@ export async function planRestore(
   whole: Session,
   options: RestoreOptions,
   given: Given,
-  found: Reading,
+  found: BeforeRestore,
   leave: Leave,
 ): Promise<Plan> {
   await refuseLiveRun(whole)

@@ -17,7 +17,7 @@ import { refuseLocked, survey, wrongPassphrase, type Holdings } from '../sync/su
 import { resolved } from './resolved.ts'
 import type { Takeover } from './session.ts'
 
-export interface Found {
+export interface FoundStates {
   /** All states that were read, the newest first. */
   states: [Opened, ...Opened[]]
   /** Of the hosts in the inventory of the newest one. */
@@ -28,7 +28,7 @@ export interface Found {
 }
 
 /** Reads the state on one host, and then on all hosts of its inventory, until none has a newer one. Runs no code from any of them. */
-export async function findStates(takeover: Takeover, address: string, sudo: string | undefined): Promise<Found> {
+export async function findStates(takeover: Takeover, address: string, sudo: string | undefined): Promise<FoundStates> {
   const { host, port } = parseJump(address)
   const login = await loginOf(takeover, address, sudo)
   const only = { cluster: 'found', version: '3.6.17', nodes: { host: { address: host } } }
