@@ -11,7 +11,7 @@ import {
   start,
 } from 'etcd-deploy'
 
-/** The part of `auth enable` and `auth rotate-key` that changes hosts. The key for login tokens comes with the certificates. */
+/** Changes the hosts for `auth enable` and `auth rotate-key`. The step `certificates` installs the token key. */
 export default definePlaybook({
   name: 'auth',
   stages: [

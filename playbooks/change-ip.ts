@@ -50,8 +50,8 @@ export const changeIp = definePlaybook({
 })
 
 /**
- * Changes the addresses after a loss of quorum. Members cannot agree on new peer URLs until they reach each other, so firewall redirects
- * make the old addresses work for a while.
+ * Changes the addresses after a loss of quorum. Members cannot agree on new peer URLs until they reach each other, so
+ * firewall redirects make the old addresses work for a while.
  */
 export function recoverAddresses({ copy }: { copy: string }): Playbook {
   return definePlaybook({

@@ -1,6 +1,6 @@
 import { certificates, definePlaybook, discardRollbackFiles, rollingRestart, stage, start } from 'etcd-deploy'
 
-/** etcd reads certificates at each handshake, so all members have the reserved name before the first one requires it. */
+/** Gives all members the reserved name before any requires it. etcd reads certificates at each handshake. */
 export const namePeers = definePlaybook({
   name: 'tls isolate-peers',
   stages: [stage('peer certificates have a name of their own', [discardRollbackFiles, certificates, start])],

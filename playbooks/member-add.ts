@@ -47,8 +47,8 @@ const joining = joinStages([
 export const memberAdd = definePlaybook({ name: 'member add', stages: joining })
 
 /**
- * Removes the old member from etcd before it adds a new one. A known member must never start with an empty data directory, as it has
- * forgotten its votes.
+ * Removes the old member from etcd before it adds a new one. A known member must never start with an empty data
+ * directory, as it has forgotten its votes.
  */
 export function memberReplace({ id }: { id: string }): Playbook {
   return definePlaybook({ name: 'member replace', stages: afterRemoval(id, joining) })

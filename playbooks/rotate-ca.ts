@@ -51,7 +51,10 @@ export const replaceExpiredCa = definePlaybook({
 const oldLeaves: CaStage = { name: 'certificates of the old CA', target: 'trust both', steps: leaves }
 const trustOld: CaStage = { name: 'members trust only the old CA', target: 'trust the old', steps: roll }
 
-/** Rolls a rotation back, as long as members trust the old CA. `handedOut`: clients may have certificates of the new CA already. */
+/**
+ * Rolls a rotation back, which is possible as long as the members trust the old CA. `handedOut` means that clients may
+ * already have certificates of the new CA.
+ */
 export function abortCa({ handedOut }: { handedOut: boolean }) {
   const pause = 'give every client a certificate of the old CA again'
   return definePlaybook({
@@ -60,7 +63,10 @@ export function abortCa({ handedOut }: { handedOut: boolean }) {
   })
 }
 
-/** The certificates of a signer may lack localhost. So `etcdctl` and the backups on a host find their member in another way than with our CA. */
+/**
+ * Adds the steps that update how `etcdctl` and the backups on a host reach their member. Unlike the certificates of our
+ * own CA, those of a signer may lack the name localhost.
+ */
 export function withLocalNames(playbook: Playbook): Playbook {
   const stages = playbook.stages.map((stage, index, all): typeof stage => ({
     ...stage,

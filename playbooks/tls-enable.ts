@@ -14,7 +14,7 @@ import {
 
 const files = [accounts, directories, discardRollbackFiles, certificates]
 
-/** Changes from http to https without downtime. Meanwhile, clients can use both, and the peer URLs change one member at a time. */
+/** Switches from http to https without downtime. Meanwhile, clients can use both, and peer URLs change one by one. */
 export default definePlaybook({
   name: 'tls enable',
   stages: tlsStages([

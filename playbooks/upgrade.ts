@@ -21,8 +21,8 @@ import {
 } from 'etcd-deploy'
 
 /**
- * Changes the release of etcd, one member at a time. `past`: the next minor version may be unable to read log entries up to this raft
- * index.
+ * Changes the release of etcd, one member at a time. `past`: the next minor version may be unable to read log entries
+ * up to this raft index.
  */
 export default function upgrade({ past, downgrade }: { past?: bigint; downgrade?: 'begun' | 'cancelled' }): Playbook {
   const prepare = [discardRollbackFiles, start, stageBinaries]

@@ -1,4 +1,4 @@
-/** The public API, which inventories and playbooks import from 'etcd-deploy'. See docs/inventory.md and docs/playbooks.md. */
+/** Inventories and playbooks import this public API from 'etcd-deploy'. See docs/inventory.md and docs/playbooks.md. */
 export { defineInventory } from './inventory/define.ts'
 export type * from './inventory/define.ts'
 

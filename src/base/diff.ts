@@ -3,7 +3,7 @@ export function filesOf(diff: string): string[] {
   return diff.split(/^(?=--- .*\n\+\+\+ )/m).filter((text) => text !== '')
 }
 
-/** Leaves the new files out of the diff of a change, as they have no difference to show. Returns undefined if nothing is left. */
+/** Removes new files from a diff, as they have no difference to show. Returns undefined if nothing is left. */
 export function withoutNewFiles(diff: string | undefined): string | undefined {
   const files = filesOf(diff ?? '')
   return files.filter((file) => !file.startsWith('--- /dev/null')).join('') || undefined

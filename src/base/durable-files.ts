@@ -16,7 +16,8 @@ import { basename, dirname, join } from 'node:path'
 import { DeployError } from './errors.ts'
 import { Secret } from './secret.ts'
 
-// The controller changes the files that outlast a run only with these functions. When one returns, its change survives a power cut.
+// The controller changes the files that outlast a run only with these functions. When one returns, its change survives
+// a power cut.
 
 type Content = string | Uint8Array | Secret | Secret<Uint8Array>
 
@@ -26,7 +27,7 @@ export interface FileToWrite {
   mode: number
 }
 
-/** Writes all files under temporary names and then renames them, so that a certificate and its key match even if a write fails. */
+/** Writes all files under temporary names first, so that a certificate and its key match even if a write fails. */
 export function writeFiles(files: readonly FileToWrite[]): void {
   const suffix = `.new-${randomBytes(6).toString('hex')}`
   const temporary = ({ path }: FileToWrite): string => join(dirname(path), `.${basename(path)}${suffix}`)
@@ -79,8 +80,8 @@ export function removePath(path: string): void {
 }
 
 /**
- * Creates a directory and its missing parents. Node's own `recursive` never returns if the parent exists and still answers "no such file",
- * as /proc and the directories of an automounter do.
+ * Creates a directory and its missing parents. Node's own `recursive` never returns if the parent exists and still
+ * answers "no such file", as /proc and the directories of an automounter do.
  */
 export function makeDirectory(path: string, mode: number): void {
   const parent = dirname(path)
@@ -104,7 +105,8 @@ export function syncPath(path: string): void {
       closeSync(descriptor)
     }
   } catch (error) {
-    // Some network file systems cannot sync a directory, and a user may write to a directory without the right to read it.
+    // Some network file systems cannot sync a directory, and a user may write to a directory without the right to read
+    // it.
     if (!['ENOENT', 'EINVAL', 'ENOTSUP', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
   }
 }

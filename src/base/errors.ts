@@ -6,8 +6,8 @@ export type ExitCode = (typeof exitCode)[keyof typeof exitCode]
 
 export interface ErrorFacts {
   /**
-   * Names the condition for scripts, in kebab-case, such as `quorum-at-risk`. It never changes, and has an entry in docs/troubleshooting.md.
-   * Default: the name of the exit code.
+   * Names the condition for scripts, in kebab-case, such as `quorum-at-risk`. It never changes, and has an entry in
+   * docs/troubleshooting.md. Default: the name of the exit code.
    */
   code?: string | undefined
   /** The problem, in one line. */
@@ -74,7 +74,7 @@ export function refusedError(facts: ErrorFacts): DeployError {
 /** Nothing answered at a host's address: the host may be switched off or lost. */
 export class HostSilent extends DeployError {}
 
-/** Several problems that are reported together, for example those of an inventory. `refused` takes precedence over other exit codes. */
+/** Reports several problems together, such as those of an inventory. The exit code `refused` takes precedence. */
 export class DeployErrors extends Error {
   /** The code of the problems, if all have the same. */
   readonly code: string
@@ -98,7 +98,7 @@ export function combineErrors(errors: readonly DeployError[], message: string): 
   return errors.length === 1 && first !== undefined ? first : new DeployErrors(message, [...errors])
 }
 
-/** The facts of an error that is only reported. A general code would name an exit code that the command does not have. */
+/** Turns an error into a warning. A general error code is dropped, as it would name the wrong exit code. */
 export function warningOf(
   error: DeployError,
 ): Pick<DeployError, 'host' | 'message' | 'next'> & Pick<ErrorFacts, 'code'> {
@@ -112,8 +112,8 @@ export function specificCode({ code }: Pick<ErrorFacts, 'code'>): string | undef
 }
 
 /**
- * The scripts on the hosts set ETCDCTL_API, which etcdctl 3.3 needs. Since 3.6, etcdctl warns about it at each call, and the warning would
- * look like the cause of any failure.
+ * The scripts on the hosts set ETCDCTL_API, which etcdctl 3.3 needs. Since 3.6, etcdctl warns about it at each call,
+ * and the warning would look like the cause of any failure.
  */
 function withoutOwnNoise(answered: string | undefined): string | undefined {
   const warning = /^\{"level":"warn",.*"environment-variable":"ETCDCTL_API=3"\}$/

@@ -1,6 +1,7 @@
 /**
- * Turns a name from a host into one word that means nothing to a shell, a path or a string of TypeScript, and is no option. Other
- * characters are percent-encoded, so that different names stay different and the usual ones stay as they are.
+ * Turns a name from a host into one word that means nothing to a shell, a path or a string of TypeScript, and is no
+ * option. Other characters are percent-encoded, so that different names stay different and the usual ones stay as they
+ * are.
  */
 export function plainWord(text: string): string {
   return encoded(text, /^[.-]|[^\w.@:+%-]/gu, 255)

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 
 /**
- * Reads a shell script beside the module `importer` (its `import.meta.url`). It replaces `. ./FILE.sh` lines with the text of these files, and
- * removes the comment at the top of each file and all shellcheck directives. bundle.ts replaces calls of this function with the text.
+ * Reads a shell script beside the module `importer` (its `import.meta.url`). It replaces `. ./FILE.sh` lines with the
+ * text of these files, and removes the comment at the top of each file and all shellcheck directives. bundle.ts
+ * replaces calls of this function with the text.
  */
 export function shellFile(importer: string, path: string): string {
   const file = new URL(path, importer)

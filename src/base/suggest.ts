@@ -7,11 +7,11 @@ export type Suggestion = readonly string[]
 
 /** An object in the output of `--json` that may have advice. */
 export interface Suggesting {
-  /** The commands in the advice, each as the arguments of etcd-deploy. A word in capitals, such as FILE, is a placeholder. */
+  /** The suggested commands, each as arguments of etcd-deploy. A word in capitals, such as FILE, is a placeholder. */
   suggestions?: string[][]
 }
 
-/** A text or number never becomes more than one argument. A list becomes one for each element, and `false` becomes none. */
+/** A text or number becomes at most one argument, a list becomes one per element, and `false` becomes none. */
 type Value = string | number | Suggestion | false
 
 /**
@@ -53,7 +53,7 @@ export function endOfOptions(args: Suggestion): number {
   return args.includes('--') ? args.indexOf('--') : args.length
 }
 
-/** Reads a command that a record has stored as text. Drops its inventory, which is a path of another run or controller. */
+/** Parses a command that a record has stored. Drops the inventory, whose path is from another run or controller. */
 export function storedSuggestion(line: string): Suggestion {
   const [, ...args] = (line.match(/(?:'[^']*'|\\.|[^ '\\])+/gs) ?? []).map((word) =>
     word.replaceAll(/'([^']*)'|\\(.)/gs, '$1$2'),
@@ -73,8 +73,8 @@ export function suggestingFor<T>(inventory: string, work: () => T): T {
 }
 
 /**
- * Returns the suggestions that were put into a text, in their order. Advice travels as strings, because the public types and
- * the JSON have them. Only commands that this process has built are found, never one that a host has written.
+ * Returns the suggestions that were put into a text, in their order. Advice travels as strings, because the public
+ * types and the JSON have them. Only commands that this process has built are found, never one that a host has written.
  */
 export function suggestionsIn(text: string): { at: number; line: string; args: Suggestion }[] {
   const longestFirst = [...built].toSorted(([one], [other]) => other.length - one.length)

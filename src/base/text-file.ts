@@ -9,7 +9,10 @@ export async function readText(file: string): Promise<string> {
   return decodeText(await readFile(file), file)
 }
 
-/** Refuses text in any other encoding: read as UTF-8, "Müller" would become "M�ller", for example in a CA that lasts ten years. */
+/**
+ * Decodes UTF-8 or UTF-16, and refuses other encodings. Reading them as UTF-8 would damage a name such as "Müller", for
+ * example in a CA that lasts ten years.
+ */
 export function decodeText(bytes: Uint8Array, file: string): string {
   const { encoding } = encodingOf(bytes)
   try {
@@ -37,13 +40,19 @@ export function encodeLike(before: Uint8Array, text: string, use: 'whole' | 'app
   return encoding === 'utf-16be' ? bytes.swap16() : bytes
 }
 
-/** Converts text in UTF-16 to UTF-8. Other bytes stay: a certificate or key may also be binary, or PEM below text in any encoding. */
+/**
+ * Converts UTF-16 to UTF-8. Other input is returned unchanged, because a certificate or key may also be binary, or PEM
+ * that follows text in any encoding.
+ */
 export function withoutUtf16(bytes: Buffer): Buffer {
   const { encoding } = encodingOf(bytes)
   return encoding === 'utf-8' ? bytes : Buffer.from(new TextDecoder(encoding).decode(bytes))
 }
 
-/** A byte-order mark decides. Without one, UTF-16 shows by a zero byte in its first character: these files begin with an ASCII character. */
+/**
+ * Detects the encoding by the byte-order mark. Without a mark, a zero byte in the first character means UTF-16, because
+ * the files that are read here begin with an ASCII character.
+ */
 function encodingOf([first, second, third]: Uint8Array): { encoding: Encoding; mark: boolean } {
   if (first === 0xff && second === 0xfe) return { encoding: 'utf-16le', mark: true }
   if (first === 0xfe && second === 0xff) return { encoding: 'utf-16be', mark: true }

@@ -19,13 +19,13 @@ export interface BinaryFile extends Sums {
 
 export type BinaryFiles = Partial<Record<BinaryName, BinaryFile>>
 
-/** Size and time of a file. They are fast to compare, and sufficient in a directory that only its owner can write to. */
+/** A file's size and time are fast to compare, and suffice in a directory that only its owner can write to. */
 export interface Stamp {
   size: number
   mtimeMs: number
 }
 
-/** A set of binaries in the cache. Only files that an entry lists are used, and the entry is written after them in one step. */
+/** A set of cached binaries. Only listed files are used, and the entry is written atomically after them. */
 export interface Entry {
   v: 3
   /** The source of the binaries. `stamp` is set if it is a file of the user, which may change. */
@@ -49,8 +49,9 @@ export async function readEntry(cache: string, key: string): Promise<Entry | und
 }
 
 /**
- * Calls `make`, which fills a new directory and returns its entry. If two processes do this at the same time, each fills its own directory,
- * and the later entry replaces the earlier one. A killed process leaves a directory that no entry lists.
+ * Calls `make`, which fills a new directory and returns its entry. If two processes do this at the same time, each
+ * fills its own directory, and the later entry replaces the earlier one. A killed process leaves a directory that no
+ * entry lists.
  */
 export async function fillFolder(cache: string, key: string, make: (folder: string) => Promise<Entry>): Promise<Entry> {
   const folder = temporaryPath(cache, key)

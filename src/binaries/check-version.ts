@@ -4,8 +4,8 @@ import { DeployError, exitCode } from '../base/errors.ts'
 import { goVersion } from './go-version.ts'
 
 /**
- * Refuses a program of another etcd version. Pushed under the name of the desired one, it would change the version of a running cluster at the
- * next restart, one member at a time, and without the checks of `upgrade`.
+ * Refuses a program of another etcd version. Pushed under the name of the desired one, it would change the version of a
+ * running cluster at the next restart, one member at a time, and without the checks of `upgrade`.
  */
 export async function checkVersion(path: string, name: string, version: string): Promise<void> {
   const bytes = await readFile(path)

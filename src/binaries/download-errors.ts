@@ -15,7 +15,7 @@ export function badAnswer(url: string, answer: Dispatcher.ResponseData, detail: 
   })
 }
 
-/** The error for a download that failed or was incomplete, for example because of DNS, the connection or a certificate. */
+/** Describes a download that failed or was incomplete, for example due to DNS, the connection or a certificate. */
 export function noAnswer(url: string, cause: unknown): DeployError {
   const error = rootOf(cause)
   return new DeployError({

@@ -107,7 +107,7 @@ export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<We
   }
 }
 
-/** Adds the CAs of the machine's trust store, which can contain a company's own CA. Node.js does not read it by default. */
+/** Adds the machine's trust store, which may contain a company's own CA. Node.js does not read it by default. */
 function trustedCas(): string[] {
   return [...new Set([...getCACertificates('default'), ...getCACertificates('system')])]
 }

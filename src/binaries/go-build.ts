@@ -15,7 +15,7 @@ const modules: Record<BinaryName, string> = {
 const otherSource = 'or set `binaries` to another source: see docs/air-gapped.md'
 const timeoutMinutes = 30
 
-/** Builds the programs of etcd 3.5 or later from the Go module proxy, static and stripped. Returns their paths in `folder`. */
+/** Builds static, stripped binaries of etcd 3.5 or later from the Go module proxy, and returns their paths. */
 export async function goBuild(release: Release, folder: string, signal?: AbortSignal): Promise<string[]> {
   const module = join(folder, 'module')
   await mkdir(module)

@@ -1,6 +1,7 @@
 /**
- * Finds the first version in a Go program that begins with `start`, or undefined. Go stores its strings in a row, without an end mark: "3.6.1"
- * in that row may be the beginning of "3.6.14". Only the length that is stored beside the pointer to a string shows where it ends.
+ * Finds the first version in a Go program that begins with `start`, or undefined. Go stores its strings in a row,
+ * without an end mark: "3.6.1" in that row may be the beginning of "3.6.14". Only the length that is stored beside the
+ * pointer to a string shows where it ends.
  */
 export function goVersion(program: Buffer, start: string): string | undefined {
   const isLittleEndian = program[5] === 1

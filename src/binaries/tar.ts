@@ -9,7 +9,7 @@ export interface TarEntry {
   data: AsyncIterable<Uint8Array>
 }
 
-/** Passes each entry of a gzipped tar archive to `take`, one after the other. Rejects with a plain Error if the archive has a fault. */
+/** Passes each entry of a gzipped tar archive to `take`, in turn. A damaged archive causes a plain Error. */
 export async function readTarball(
   path: string,
   signal: AbortSignal,

@@ -20,7 +20,7 @@ export interface Unpacking {
   signal: AbortSignal
 }
 
-/** Unpacks etcd, etcdctl and etcdutl from a release. They must be regular files directly in its top directory. Writes no other files. */
+/** Unpacks only etcd, etcdctl and etcdutl, which must be regular files directly in the release's top directory. */
 export async function unpack({ tarball, ...into }: Unpacking): Promise<Entry['files']> {
   return checkedFiles(await extract(tarball, into.folder, into.signal), into)
 }

@@ -2,7 +2,10 @@ import { loadInventory } from '../inventory/load.ts'
 
 export type Shell = 'bash' | 'zsh' | 'fish'
 
-/** Each script asks the program for the candidates, so that it never differs from the installed version. Without any, the shell completes files. */
+/**
+ * Each script asks etcd-deploy for the candidates, so that they always match the installed version. If there are no
+ * candidates, the shell completes file names.
+ */
 export const scripts: Record<Shell, string> = {
   bash: `_etcd_deploy() {
   local IFS=$'\\n'
@@ -40,7 +43,7 @@ export function candidateLine(shell: Shell, word: string, description = ''): str
   return shell === 'fish' ? `${word}\t${description}` : `${word.replaceAll(':', '\\:')}:${description}`
 }
 
-/** Returns the names of the nodes, or none if the inventory is missing or invalid: a shell has no place for its errors. */
+/** Returns no names if the inventory is missing or invalid, because a shell completion cannot show errors. */
 export async function nodeNames(inventory: string | undefined): Promise<string[]> {
   try {
     const { nodes } = await loadInventory(inventory, { connects: false })

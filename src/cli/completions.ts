@@ -16,7 +16,10 @@ interface Candidate {
   description?: string
 }
 
-/** `before`: the words before the cursor, without the program. `last`: the word at the cursor. The shell itself completes files. */
+/**
+ * Returns the completions of `last`, the word at the cursor. `before` has the words between the program's name and that
+ * word. The shell itself completes file names.
+ */
 async function candidatesFor(root: CommandUnknownOpts, before: readonly string[], last: string): Promise<Candidate[]> {
   const { command, values, open, inventory } = read(root, before)
   const asWords = (words: readonly string[]): Candidate[] => words.map((word) => ({ word }))

@@ -23,7 +23,7 @@ import type { InventoryJson } from '../features/cluster/inventory/text.ts'
 import type { ErrorLine, EventLine, WarningLine } from '../ui/json.ts'
 import type { PlanJson } from '../features/cluster/plan-text.ts'
 
-/** The type of each line that a command prints with `--json`. Every key becomes a JSON Schema of that name (json-schemas.ts). */
+/** The types of the lines that `--json` prints. Every key becomes a JSON Schema of that name (json-schemas.ts). */
 export interface JsonOutput {
   /** A line of any command without its own schema. */
   events: EventLine

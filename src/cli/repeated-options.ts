@@ -3,7 +3,7 @@ import type { CommandUnknownOpts, Option } from '@commander-js/extra-typings'
 /** The placeholders of options whose values are separated by commas. */
 const list = /<(nodes|members|list|names|kinds|old=new,\.\.\.)>/
 
-/** By itself, commander keeps only the last value of a repeated option. With this, lists add up, and other options must agree. */
+/** Joins the lists of a repeated option, and requires other values to agree. commander would keep only the last. */
 export function keepRepeatedOptions(command: CommandUnknownOpts): void {
   for (const option of command.options) if (option.required || option.optional) watch(command, option)
   for (const below of command.commands) keepRepeatedOptions(below)

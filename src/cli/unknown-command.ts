@@ -3,8 +3,8 @@ import { nearest } from '../base/nearest.ts'
 import { wholeName } from '../session/command-options.ts'
 
 /**
- * Returns an error message if a word is no command. commander does not report it if `--help` follows: it prints the help of the words
- * before.
+ * Returns an error message if a word is no command. commander does not report it if `--help` follows: it prints the
+ * help of the words before.
  */
 export function unknownCommand(root: CommandUnknownOpts, args: readonly string[]): string | undefined {
   let group = root

@@ -39,7 +39,10 @@ export function refuseForbidden(requests: readonly NamedRequest[], caOf: CaOf): 
   throw combineErrors(errors, `${errors.length} certificates cannot be issued; nothing was changed`)
 }
 
-/** Refuses a CA that cannot sign certificates for this cluster, as far as the inventory shows. `inUse`: the flaws that its members accept. */
+/**
+ * Refuses a CA that cannot sign certificates for this cluster, as far as the inventory shows. `inUse` lists the flaws
+ * that the members already accept.
+ */
 export function refuseUnfitCa(cluster: Cluster, ca: Certificate, inUse: readonly Rejection[] = []): void {
   const found = [
     ...untolerated(chainProblems([ca], usagesOf('server')), (flaw) => inUse.some((each) => each.flaw === flaw)),

@@ -25,7 +25,7 @@ export type NamedRequest = Omit<LeafRequest, 'notBefore'> & {
   allowedCns?: readonly string[] | undefined
 }
 
-/** The client certificate of `etcdctl` on the hosts. Its user in etcd is root, which may do everything if authentication is enabled. */
+/** Names the client certificate of `etcdctl` on the hosts. Its user in etcd is root, which has all permissions. */
 export const adminName = ownClient
 
 export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHost>): NamedRequest[] {
@@ -74,7 +74,7 @@ interface Identity {
 
 type MemberKind = 'server' | 'peer'
 
-/** A shared certificate is only issued if all hosts are reachable: it would be invalid for a member whose addresses are unknown. */
+/** A shared certificate needs all hosts to be reachable: it would be invalid for a member with unknown addresses. */
 function memberIdentities(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHost>): Identity[] {
   const each = cluster.nodes.flatMap((node) => {
     const host = hosts.get(node.name)
@@ -92,8 +92,9 @@ function memberIdentities(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHo
 }
 
 /**
- * Returns the names that other members and clients use to connect to a member, and the addresses from which it connects to other members.
- * etcd's own gateway needs none, as it does not check the server's name. For `etcdctl` on the host, see `dialLine`.
+ * Returns the names that other members and clients use to connect to a member, and the addresses from which it connects
+ * to other members. etcd's own gateway needs none, as it does not check the server's name. For `etcdctl` on the host,
+ * see `dialLine`.
  */
 export function neededNames(cluster: Cluster, node: Node, host: Pick<ReachedHost, 'addresses'>): string[] {
   const clients = [node, ...(node.formerly?.named === true ? [node.formerly] : [])].map(({ client }) => client.address)
@@ -158,8 +159,9 @@ function endpointNames({ peer, client }: Endpoints): string[] {
 }
 
 /**
- * Returns addresses that a certificate can contain but need not. So no certificate is reissued for an address that moves between hosts. The
- * addresses of the inventory are excluded: if two members swap theirs, neither may keep a certificate for the other.
+ * Returns addresses that a certificate can contain but need not. So no certificate is reissued for an address that
+ * moves between hosts. The addresses of the inventory are excluded: if two members swap theirs, neither may keep a
+ * certificate for the other.
  */
 export function unsettledAddresses(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHost>): string[] {
   const settled = new Set(cluster.nodes.flatMap((node) => [node, node.formerly ?? []].flat().flatMap(endpointNames)))
@@ -172,11 +174,11 @@ export function unsettledAddresses(cluster: Cluster, hosts: ReadonlyMap<string, 
 export interface CertificateGroup {
   what: string
   files: DesiredFile[]
-  /** The revision of `pki/` in which their certificate was issued. Absent if the files contain only CAs and revocation lists. */
+  /** The revision of `pki/` that issued the certificate. A group of only CAs and revocation lists has none. */
   issue?: number
 }
 
-/** Returns the files of one member from `pki/`, in groups that are installed together. Certificates in `due` have placeholders. */
+/** Returns a member's files from `pki/`, in groups to install together. Certificates in `due` get placeholders. */
 export function certificateFiles(
   cluster: Cluster,
   node: Node,

@@ -15,7 +15,7 @@ export interface ClientWishes {
   days?: number
 }
 
-/** Describes the certificate to issue for a client. The inventory decides, else the options, else the previous certificate. */
+/** Describes a client's next certificate. The inventory overrides the options, and those the previous certificate. */
 export function clientRequest(
   cluster: Pick<Cluster, 'tls'> & Partial<Pick<Cluster, 'nodes'>>,
   name: string,
@@ -51,7 +51,10 @@ export function clientRequest(
   }
 }
 
-/** Without a common name, OU names the client: many TLS libraries reject an empty subject, and people could not tell whose it is. */
+/**
+ * If there is no common name, the OU names the client. Many TLS libraries reject an empty subject, and people could not
+ * see whose certificate it is.
+ */
 export function clientSubject(name: string, cn: string | false, subject: Subject): Pick<LeafRequest, 'cn' | 'subject'> {
   return cn === false ? { cn: undefined, subject: { organizationalUnit: name, ...subject } } : { cn, subject }
 }

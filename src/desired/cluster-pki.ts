@@ -38,7 +38,7 @@ export interface PkiOptions {
   replacesRevoked?: boolean
   /** A bootstrap is that of a new cluster, not a restore. */
   isFirstUp?: boolean
-  /** Asks a signer only for certificates without which members cannot run: the signer may itself depend on this cluster. */
+  /** A recovery asks a signer only for certificates that members need to run: it may depend on this cluster. */
   isRecovery?: boolean
 }
 
@@ -79,7 +79,7 @@ export class ClusterPki {
     return store
   }
 
-  /** Returns the certificates that are missing, have expired or differ from what the inventory or the current stage requires. */
+  /** Returns the certificates that are missing, have expired, or do not match the inventory or the current stage. */
   due(store: PkiStore, observed: ObservedState, cluster = this.#cluster): NamedRequest[] {
     const { renewal, replacesRevoked } = this.#options
     const hosts = new Map(reachedHosts(observed))
@@ -140,7 +140,10 @@ export class ClusterPki {
     })
   }
 
-  /** A recovery needs no certificate of a client. A rotation cannot ask the signer that it leaves, as the inventory no longer names it. */
+  /**
+   * Returns true if the signer must not be asked for this certificate. A recovery needs no client certificates, and a
+   * rotation cannot ask the previous signer, as the inventory no longer names it.
+   */
   #sparesSigner(store: PkiStore, { name, kind }: NamedRequest): boolean {
     const { isRecovery, caChange } = this.#options
     const isClient = kind === 'client' && name !== adminName
@@ -159,7 +162,7 @@ export class ClusterPki {
       : fit === 'outdated' && isHealthy && isSignerOf(store.signing.signer, store.ca(store.generation, request.kind))
   }
 
-  /** Gets the due certificates of a signer, so that an operation does not fail or pause for them after its first change. */
+  /** Gets the due certificates from a signer early, so that an operation does not fail or pause for them halfway. */
   async signAhead(store: PkiStore, observed: ObservedState): Promise<void> {
     if ((await this.withSigner(store, observed)).signerCa() === undefined) return
     const due = this.due(store, observed).filter((request) => isSignedElsewhere(store, request))
@@ -168,7 +171,10 @@ export class ClusterPki {
     await this.#task(signing, () => store.signAhead(due.map((request) => ({ ...request, ...times }))))
   }
 
-  /** A CA that has signed nothing follows `tls.signer` without a rotation: after a wrong first attempt, and in a cluster without TLS. */
+  /**
+   * Replaces a CA that has signed nothing and differs from `tls.signer`, which needs no rotation. This happens after a
+   * wrong first attempt, and in a cluster without TLS.
+   */
   async withSigner(store: PkiStore, observed: ObservedState): Promise<PkiStore> {
     const { mode, key, subject, caYears: years, leafDays } = this.#cluster.tls
     const isFree = mode !== 'off' && this.#options.caChange === undefined && !store.isUsed
@@ -197,7 +203,7 @@ export class ClusterPki {
     return isListExpiring(renewal, store, this.#cluster)
   }
 
-  /** A new cluster with roles admits only members at its peer port from the start. A restore keeps the choice of its `pki/`. */
+  /** A new cluster with roles admits only members at its peer port. A restore keeps the choice stored in `pki/`. */
   peerName(store: PkiStore | undefined, formation: Pick<Formation, 'kind'>): PeerNameStage | undefined {
     const isNew = formation.kind === 'bootstrap' && (store === undefined || this.#options.isFirstUp === true)
     const isolates = isNew && this.#cluster.auth !== undefined && needsPeerName(this.#cluster, store)
@@ -262,7 +268,7 @@ export class ClusterPki {
     }
   }
 
-  /** Returns the ID of a cluster that all hosts have recorded, but not `pki/`: a run may have been killed in between. */
+  /** Returns the cluster ID if all hosts have recorded it but `pki/` has not, as after a run that was killed. */
   unremembered(store: PkiStore | undefined, observed: ObservedState, formation: Formation): Remembered | undefined {
     if (formation.kind !== 'formed' || formation.clusterId === undefined || store?.formed !== undefined)
       return undefined

@@ -3,7 +3,7 @@ import { featureFiles } from '../etcd/feature-files.ts'
 import type { HostCluster, Node } from '../inventory/model.ts'
 import { bytesContent, textFile, type DesiredFile } from './file.ts'
 
-/** Computes the files of all features for one host. A secret that the run has not read is left out, so the host keeps the one it has. */
+/** Omits secrets that the run has not read, so that the host keeps its current ones. */
 export function desiredFeatureFiles(
   cluster: HostCluster,
   node: Node,

@@ -6,8 +6,8 @@ import type { ObservedState } from '../observe/state.ts'
 import { durationText, offsetsOf, slowestClockMs, type Offset } from '../observe/clock-offsets.ts'
 
 /**
- * Returns the validity of new certificates. It begins early enough for the clocks of all hosts, and the number of days is counted from the
- * hosts' time, as the controller's clock may be wrong.
+ * Returns the validity of new certificates. It begins early enough for the clocks of all hosts, and the number of days
+ * is counted from the hosts' time, as the controller's clock may be wrong.
  */
 export function issueTimes(observed: ObservedState, controllerMs: number, days: number): IssueTimes {
   return {
@@ -24,8 +24,8 @@ export function hostsClockMs(observed: ObservedState, controllerMs: number, days
 }
 
 /**
- * Refuses to issue certificates if a clock is so wrong that a host would reject them, or that the controller could not recognise expired
- * ones. A host whose clock is slow is no problem, as the certificates begin early enough for it.
+ * Refuses to issue certificates if a clock is so wrong that a host would reject them, or that the controller could not
+ * recognise expired ones. A host whose clock is slow is no problem, as the certificates begin early enough for it.
  */
 export function refuseWrongClock(observed: ObservedState, days: number): void {
   const tolerated = toleratedMs(days)
@@ -83,8 +83,8 @@ export function toleratedMs(days: number): number {
 const controller: Offset = { name: '', least: 0, most: 0 }
 
 /**
- * Returns the clocks that agree: all hosts if they agree, as hosts are synchronised more often than a personal computer, else the largest
- * group. Of two equally large groups, the one with the controller is used.
+ * Returns the clocks that agree: all hosts if they agree, as hosts are synchronised more often than a personal
+ * computer, else the largest group. Of two equally large groups, the one with the controller is used.
  */
 function rightClocks(observed: ObservedState, tolerated: number): Offset[] {
   const hosts = offsetsOf(observed)

@@ -6,7 +6,7 @@ import { canonicalSerial } from '../pki/certificate.ts'
 import type { Revocation } from '../pki/state.ts'
 import type { PkiStore } from '../pki/store.ts'
 
-/** The serial numbers in `tls.revoked` that `pki/` lacks. Refuses one that a member or etcdctl on the hosts still uses. */
+/** Returns the serials in `tls.revoked` that `pki/` lacks. Refuses any that a member or a host's etcdctl uses. */
 export function listedRevocations({ tls }: Cluster, store: PkiStore | undefined): Revocation[] {
   const listed = tls.mode === 'off' ? [] : (tls.revoked ?? []).map(canonicalSerial)
   const missing = listed.filter((serial) => store?.isRevoked(serial) !== true)

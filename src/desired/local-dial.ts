@@ -5,7 +5,7 @@ import type { Node } from '../inventory/model.ts'
 import { namesHost } from '../pki/names-host.ts'
 import type { Sans } from '../pki/sans.ts'
 
-/** The address or name at which a host reaches its own member, if the server certificate lacks the usual local address. */
+/** Returns the name or address at which a host reaches its member, if the server certificate lacks the usual one. */
 export function dialedName(node: Node, server: Sans | undefined): string | undefined {
   const local = localClientAddress(node)
   if (server === undefined || namesHost(server, local)) return undefined
@@ -21,8 +21,9 @@ export function dialedName(node: Node, server: Sans | undefined): string | undef
 }
 
 /**
- * Returns the first line of the CA bundle for `etcdctl` on a member's host, which `use-member.sh` reads. Normally it is empty. Without the word
- * `only`, the script prefers the address on which the process listens, because that changes at another moment than this file.
+ * Returns the first line of the CA bundle for `etcdctl` on a member's host, which `use-member.sh` reads. Normally it is
+ * empty. Without the word `only`, the script prefers the address on which the process listens, because that changes at
+ * another moment than this file.
  */
 export function dialLine(node: Node, server: Sans | undefined): string {
   const name = dialedName(node, server)

@@ -4,7 +4,10 @@ import type { Cluster, Node } from '../inventory/model.ts'
 import { endpointsOn } from '../observe/configured-endpoints.ts'
 import { reached, type ObservedState, type ReachedHost } from '../observe/state.ts'
 
-/** Earlier releases let a node at `localhost` listen on all addresses. Its clients may rely on that, so it stays until `listen` is set. */
+/**
+ * Keeps a node at `localhost` listening on all addresses until `listen` is set. Earlier releases configured it that
+ * way, and its clients may rely on that.
+ */
 export function withOpenLocalhost(cluster: Cluster, node: Node, host: ReachedHost): Node {
   return openPorts(cluster, node, host).reduce(
     (kept, kind) => ({ ...kept, [kind]: { ...kept[kind], listen: '0.0.0.0' } }),

@@ -11,8 +11,9 @@ import { usableClients } from './revoked-clients.ts'
 import { adminName, type NamedRequest } from './certificate-requests.ts'
 
 /**
- * Whom the peer port admits. etcd applies no roles there, so an admitted client can read and change everything. `by settings`: the inventory
- * limits the port by names itself, but these clients have one of them, or some members have no limit.
+ * Whom the peer port admits. etcd applies no roles there, so an admitted client can read and change everything.
+ * `by settings`: the inventory limits the port by names itself, but these clients have one of them, or some members
+ * have no limit.
  */
 export type PeerPort =
   | { admits: 'members' }
@@ -30,7 +31,10 @@ export function peerPortOf({ tls, nodes }: Cluster, store: PkiStore | undefined)
   return { admits: 'by settings', clients, unlimited: unlimited.map(({ name }) => name) }
 }
 
-/** Whether the reserved name is the way to keep clients away from the peer port. Without TLS, it takes effect at `tls enable`. */
+/**
+ * Returns true if the reserved name is needed to keep clients away from the peer port. In a cluster without TLS, the
+ * name takes effect at `tls enable`.
+ */
 export function needsPeerName({ nodes }: Cluster, store: PkiStore | undefined): boolean {
   return !nodes.some(hasOwnLimit) && (store === undefined || (store.peerName !== 'required' && !hasPeerCa(store)))
 }
@@ -42,7 +46,7 @@ export function withPeerName(request: NamedRequest, { name }: Cluster, stage: Pe
   return { ...request, cn, allowedCns: [cn] }
 }
 
-/** Returns the node with the setting that admits only the reserved name. etcd refuses it beside `peer-cert-allowed-hostname`. */
+/** Adds the setting that admits only the reserved name. etcd refuses it together with `peer-cert-allowed-hostname`. */
 export function admittingPeers(node: Node, { name, tls, nodes }: Cluster, stage: PeerNameStage | undefined): Node {
   if (stage !== 'required' || tls.mode === 'off' || hasOwnLimit(node)) return node
   const allowed = allowedByAll(nodes, 'peer-cert-allowed-cn')?.[0] ?? reservedPeerName(name)

@@ -9,8 +9,8 @@ import { mayBeMember } from '../observe/members.ts'
 import { reached, type ObservedState } from '../observe/state.ts'
 
 /**
- * Returns the members to record in `pki/`: the nodes of the inventory that etcd lists, and members that are no longer in the inventory but
- * still in etcd's list.
+ * Returns the members to record in `pki/`: the nodes of the inventory that etcd lists, and members that are no longer
+ * in the inventory but still in etcd's list.
  */
 export function membersToRecord(
   cluster: Cluster,
@@ -25,14 +25,14 @@ export function membersToRecord(
   ]
 }
 
-/** Returns false only if etcd reports its members and this is not one of them. The inventory need not contain the member. */
+/** Returns false only if etcd reports a member list without this member. The inventory need not contain it. */
 export function mayStillBeMember(cluster: Cluster, member: RecordedMember, observed: ObservedState): boolean {
   return mayBeMember({ ...cluster, nodes: [...cluster.nodes, member] }, member, observed)
 }
 
 /**
- * Whether a node is no member according to `pki/`, for when etcd reports no list. Any trace of a member on its host counts for more, as
- * `pki/` may be an older copy.
+ * Whether a node is no member according to `pki/`, for when etcd reports no list. Any trace of a member on its host
+ * counts for more, as `pki/` may be an older copy.
  */
 export function isNoMemberYet(
   cluster: Cluster,
@@ -56,8 +56,8 @@ function recorded({ formerly: _, paths: __, ...node }: Node): RecordedMember {
 }
 
 /**
- * Finds the members of a cluster that an earlier release formed without recording them in `pki/`. Each peer certificate contains the name
- * and address of a member. The SSH options are those of the inventory's first node.
+ * Finds the members of a cluster that an earlier release formed without recording them in `pki/`. Each peer certificate
+ * contains the name and address of a member. The SSH options are those of the inventory's first node.
  */
 export function membersByCertificate(cluster: Cluster, store: PkiStore): RecordedMember[] {
   const [model] = cluster.nodes

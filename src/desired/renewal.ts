@@ -12,11 +12,17 @@ export interface Renewal {
   nodes?: ReadonlySet<string>
   /** Only certificates that expire within this number of days. */
   withinDays?: number
-  /** Only certificates with a third of their life left. The run applies nothing else of the inventory, not even their names. */
+  /**
+   * Renews only certificates in the last third of their life. The run applies nothing else from the inventory, not even
+   * changed names in these certificates.
+   */
   lastThird?: true
 }
 
-/** `before`: serial numbers that existed when the run began, so that none is replaced twice. `now`: time of the hosts. */
+/**
+ * Returns true if the renewal covers this certificate. `before` has the serial numbers that existed when the run began,
+ * so that no certificate is replaced twice. `now` is the time on the hosts.
+ */
 export function asksFor(
   renewal: Renewal,
   leaf: StoredLeaf,

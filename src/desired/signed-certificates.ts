@@ -28,8 +28,8 @@ export function narrowedRequest(request: NamedRequest, cluster: Cluster): NamedR
 }
 
 /**
- * Compares a certificate of a signer with the inventory. `unusable`: something does not work until it is replaced. `outdated`: it works, but
- * a new one would have other names, another subject or another type of key.
+ * Compares a certificate of a signer with the inventory. `unusable`: something does not work until it is replaced.
+ * `outdated`: it works, but a new one would have other names, another subject or another type of key.
  */
 export function fitOf(
   leaf: StoredLeaf,
@@ -58,19 +58,28 @@ export function serverChain(store: PkiStore | undefined, leaf: StoredLeaf | unde
   return [ca.certificate, ...(ca.chain ?? [])].filter(({ subject, issuer }) => subject !== issuer)
 }
 
-/** Whether a signer signs only the servers, now or on either side of a rotation. Members then reject server certificates as clients. */
+/**
+ * Returns true if a signer signs only server certificates, now or on either side of a rotation. Members then reject a
+ * client that presents a server certificate.
+ */
 export function isServerCaApart({ pki }: Cluster, store: PkiStore | undefined): boolean {
   return store === undefined ? pki.signer?.for.includes('client') === false : signsOnlyServers(store)
 }
 
-/** The CAs of the client port. If the gateway uses the peer certificate, a separate CA of peers is among them: peers may do everything anyway. */
+/**
+ * Returns the CAs that the client port trusts. If the gateway uses the peer certificate, they include a separate peer
+ * CA, as peers may do everything anyway.
+ */
 export function admittedAsClients(store: PkiStore): Certificate[] {
   const { client, peer } = store.trust()
   const further = peer.filter((ca) => !client.some(({ fingerprint }) => fingerprint === ca.fingerprint))
   return signsOnlyServers(store) ? [...client, ...further] : client
 }
 
-/** etcd's JSON gateway connects to its own member with the server certificate, unless it has another one. The peer certificate is of our CA. */
+/**
+ * Makes etcd's JSON gateway connect to its member with the peer certificate, which our own CA has signed. By default,
+ * the gateway uses the server certificate.
+ */
 export function gatewayVariables(cluster: Cluster, store: PkiStore | undefined): Record<string, string> {
   if (cluster.tls.mode !== 'mutual' || !isServerCaApart(cluster, store)) return {}
   const { peerCert, peerKey } = layoutOf(cluster)

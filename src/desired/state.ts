@@ -33,7 +33,7 @@ export interface DesiredState {
   /** Set if restored data has another password of root, which this certificate replaces. */
   throwawayRoot?: ThrowawayRoot
   members: ReadonlyMap<NodeName, DesiredMember>
-  /** Hosts selected by `--on`. The engine drops changes of all others, so a step that chooses one host must choose one of these. */
+  /** The hosts selected by `--on`. A step must choose among these, as the engine drops changes of other hosts. */
   on?: ReadonlySet<NodeName> | undefined
 }
 
@@ -80,8 +80,8 @@ export function startFiles(member: DesiredMember, on: ReachedHost): DesiredFile[
 }
 
 /**
- * Which CAs members trust, and which CA signs new certificates. This is stored in `pki/` before any host changes, so `pki/` contains the
- * goal, and the hosts show the progress.
+ * Which CAs members trust, and which CA signs new certificates. This is stored in `pki/` before any host changes, so
+ * `pki/` contains the goal, and the hosts show the progress.
  */
 export type CaTarget = 'trust the old' | 'trust both' | 'issue from the new' | 'trust the new'
 

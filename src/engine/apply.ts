@@ -19,7 +19,7 @@ type Applier = Observer & { fence: Writer['fence'] | undefined }
 
 let lastId = 0
 
-/** Applies a wave to all hosts in parallel, with one command per host. A failed change stops the later changes of its host only. */
+/** Applies a wave in parallel, with one command per host. A failed change stops only its own host's later changes. */
 export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: number): Promise<Applied> {
   // Its failure is none of a host.
   if (applier.fence?.keeper !== undefined) await applier.fence.keeper.beforeChange()

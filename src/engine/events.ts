@@ -1,8 +1,8 @@
 import type { ErrorFacts, ErrorJson } from '../base/errors.ts'
 
 /**
- * All output of a run, for the renderers in src/ui and for `--json`, whose lines add `time` (RFC 3339) and `v` (schema version). A renderer
- * may drop `progress`, but no other event.
+ * All output of a run, for the renderers in src/ui and for `--json`, whose lines add `time` (RFC 3339) and `v` (schema
+ * version). A renderer may drop `progress`, but no other event.
  */
 export type RunEvent =
   | { type: 'run-begin'; command: string; cluster: string; version: string; nodes: string[] }
@@ -31,7 +31,10 @@ export type RunEvent =
   | { type: 'task-begin'; id: string; what: string }
   | { type: 'task-end'; id: string; what: string; outcome: 'done' | 'failed'; durationMs: number }
   | { type: 'warning'; code?: string | undefined; message: string; host?: string | undefined; next?: string[] }
-  /** `lines`, such as a table, are printed below the message at once, with their spaces. `stateChanged`: it reports a change in `pki/`. */
+  /**
+   * A note for the user. `lines`, such as a table, are printed below the message at once and keep their spaces.
+   * `stateChanged` means that the note reports a change in `pki/`.
+   */
   | { type: 'note'; message: string; diff?: string; lines?: string[]; stateChanged?: true }
   | { type: 'command'; host: string; what: string; durationMs: number; code: number | undefined }
   | { type: 'pause'; stage: string; message: string }

@@ -21,11 +21,11 @@ export interface Intent {
   stays?: true
   /** The host of a removed member, which must keep no record. */
   notOn?: string
-  /** Hosts that this run does not lock. An earlier run may have left a copy of the record there, which is deleted in the end. */
+  /** Hosts that this run does not lock. If an earlier run has left the record there, it is deleted at the end. */
   elsewhere?: ReadonlyMap<string, Connection>
 }
 
-/** Writes the local record first: no host may have a record that its controller does not have, as then no command could finish it. */
+/** Writes the local record first, because no command could finish an operation that only the hosts have recorded. */
 export async function writeRecord(intent: Intent, context: Writer): Promise<void> {
   await intent.local.write(intent.operation)
   await writeOnHosts(intent, context)
@@ -40,9 +40,9 @@ export async function endIntent(intent: Intent, context: Writer): Promise<void> 
 }
 
 /**
- * Removes the record without an event, as for an operation that is cancelled before its first change. The local record is removed last, so
- * that this controller can finish the removal if it is interrupted. Without `onHosts`, the record does not look as if another controller
- * had ended the operation.
+ * Removes the record without an event, as for an operation that is cancelled before its first change. The local record
+ * is removed last, so that this controller can finish the removal if it is interrupted. Without `onHosts`, the record
+ * does not look as if another controller had ended the operation.
  */
 export async function withdrawIntent(intent: Intent, context: Writer): Promise<void> {
   const { onHosts: _, ...operation } = intent.operation
@@ -108,8 +108,9 @@ async function onReachable({ notOn }: Intent, context: Writer, what: string, scr
 }
 
 /**
- * Records that the instructions for the pause after this stage were printed, so that `--continue` may pass it. If a run is interrupted
- * before this, the next one prints them again instead of continuing, as clients without new certificates would be locked out.
+ * Records that the instructions for the pause after this stage were printed, so that `--continue` may pass it. If a run
+ * is interrupted before this, the next one prints them again instead of continuing, as clients without new certificates
+ * would be locked out.
  */
 export async function recordPause({ operation, ...places }: Intent, stage: string, context: Writer): Promise<void> {
   if (operation.told.includes(stage)) return

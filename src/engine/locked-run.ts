@@ -90,7 +90,7 @@ export async function runLocked<W, S, T>(
     }
   }
 
-  /** Plans the next wave. Before a member is taken down, all hosts are read again, and the wave is planned on the new state. */
+  /** Plans the next wave. If that takes a member down, all hosts are read again and the wave is planned again. */
   async function plan(stage: Stage<W, S, T>): Promise<{ wave: Wave<S>; desired: W }> {
     const checked = async (): Promise<{ wave: Wave<S>; desired: W }> => {
       // The steps ignore unreachable hosts, so without this check the run would succeed without them.
@@ -100,7 +100,8 @@ export async function runLocked<W, S, T>(
       return { desired, wave: nextWave(narrow(stage.steps, context.on), desired, observed()) }
     }
     const planned = await checked().catch(async (error: unknown) => {
-      // The last wave may have changed a host since it was read, for example a member that was about to write its first files.
+      // The last wave may have changed a host since it was read, for example a member that was about to write its first
+      // files.
       if (!(error instanceof DeployError) || stale.size === 0) throw error
       await refresh()
       return checked()

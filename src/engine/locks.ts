@@ -32,8 +32,9 @@ export class AnotherRun extends DeployError {
 }
 
 /**
- * Takes the locks of all reachable hosts in parallel, or none. If several controllers start at the same moment, each may get some locks:
- * the one that has the first host by name tries the others again, and the other controllers release theirs.
+ * Takes the locks of all reachable hosts in parallel, or none. If several controllers start at the same moment, each
+ * may get some locks: the one that has the first host by name tries the others again, and the other controllers release
+ * theirs.
  */
 export async function takeLocks(
   connections: ReadonlyMap<string, Connection>,

@@ -2,7 +2,7 @@
 export interface OperationTraits {
   /** It restores data into a new cluster. Only its own command can leave out a dead host, with `--gone`. */
   formsNewCluster?: true
-  /** It leaves the members and their addresses as they are, so certificates may be renewed while it rests, even for months. */
+  /** The operation changes no members or addresses, so certificates may be renewed during a pause, even of months. */
   keepsMembers?: true
   /** Other operations may suspend it, as `pki/` records what the members need meanwhile. */
   isSuspendable?: true

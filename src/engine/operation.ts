@@ -1,15 +1,15 @@
 import { storedSuggestion, suggest } from '../base/suggest.ts'
 
 /**
- * The record of an operation with several stages, from before the first change until after the last. It holds no progress: the current
- * stage is always read from the hosts and from etcd.
+ * The record of an operation with several stages, from before the first change until after the last. It holds no
+ * progress: the current stage is always read from the hosts and from etcd.
  */
 export interface OperationRecord {
   /** The name of the playbook: `rotate-certs --ca`. */
   name: string
   /** The arguments, and facts that the operation replaces, such as old addresses. */
   args: Readonly<Record<string, unknown>>
-  /** The command that resumes and finishes the operation, as its first run has printed it. Print it with `finishCommand`. */
+  /** The command that resumes the operation, as the first run has printed it. Print it with `finishCommand`. */
   finish: string
   since: string
   controller: string
@@ -17,13 +17,19 @@ export interface OperationRecord {
   told: readonly string[]
   /** Another unfinished operation, which is paused until this one has ended. */
   suspended?: OperationRecord
-  /** Only in the local record: the hosts have the record too. If no host has it any more, another controller has ended the operation. */
+  /**
+   * The local record has this key once the hosts have the record too. If no host has the record any more, another
+   * controller has ended the operation.
+   */
   onHosts?: true
-  /** Only hosts had this record, and no user has typed its arguments again. The controller keeps it at most inside another record. */
+  /**
+   * The record was found only on hosts, and the user has not typed its arguments again. The controller never stores
+   * such a record, except inside another record.
+   */
   claimed?: true
 }
 
-/** Returns the command that finishes the operation, with the inventory of this run. It is empty if the record cannot be read. */
+/** Adds this run's inventory to the recorded command. Returns an empty text if the record cannot be read. */
 export function finishCommand({ finish }: Pick<OperationRecord, 'finish'>): string {
   return finish === '' ? '' : suggest`${storedSuggestion(finish)}`
 }

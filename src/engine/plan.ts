@@ -5,8 +5,8 @@ import type { Change, Stage, Step } from './playbook.ts'
 export type Wave<S> = Change<S>[]
 
 /**
- * Returns the next wave of a stage, which is empty if nothing differs. Steps that take no member down are combined, so that each host needs
- * only one command: each step is planned on the predicted result of the earlier ones.
+ * Returns the next wave of a stage, which is empty if nothing differs. Steps that take no member down are combined, so
+ * that each host needs only one command: each step is planned on the predicted result of the earlier ones.
  */
 export function nextWave<W, S>(steps: readonly Step<W, S>[], desired: W, observed: S): Wave<S> {
   const wave: Wave<S> = []
@@ -51,7 +51,7 @@ export function narrow<W, S>(steps: readonly Step<W, S>[], on: ReadonlySet<strin
   }))
 }
 
-/** Returns the stage after the last reached one. Earlier stages may no longer look reached, but must not be repeated. */
+/** Returns the stage after the last reached one. Earlier stages may no longer look reached, but must not run again. */
 export function stageAt<W, S>(stages: readonly Stage<W, S>[], desired: W, observed: S): number {
   return stages.findLastIndex((stage) => stage.reached(desired, observed)) + 1
 }

@@ -26,7 +26,7 @@ export interface ProbeOutput {
 export interface Change<S> {
   /** The node's name. */
   host: string
-  /** Describes the change for the user: `write /etc/chrony.conf`. If the same change is needed a third time, the run fails. */
+  /** Describes the change for the user: `write /etc/chrony.conf`. A run fails if it needs a change a third time. */
   what: string
   /** The difference that was found: `missing`. */
   why: string
@@ -36,7 +36,7 @@ export interface Change<S> {
   takesDown?: string
   /** The script only waits, for example until a member is healthy. The host does not count as changed. */
   waits?: true
-  /** Runs on the host as root. After a nonzero exit status, the later changes of this host are skipped, but not those of other hosts. */
+  /** The script runs on the host as root. A nonzero exit status skips the later changes of this host only. */
   script: Script
   /** Deadline of the script in milliseconds, without uploads. */
   timeoutMs: number
@@ -59,13 +59,13 @@ export interface Step<W, S> {
   look?: Probe
   /** @deprecated Use `barrier`. Playbooks for the first release have this name. */
   alone?: true
-  /** Only this command may use the step, as it stops members or removes their files. The command asks the user first. */
+  /** Only this command, which asks the user first, may use the step: the step stops members or removes their files. */
   reservedFor?: string
   /** @deprecated Use `reservedFor`. Playbooks for the first release have this name. */
   onlyIn?: string
   /**
-   * Returns the needed changes, without side effects. The engine calls it again after each wave, and applies changes that take a member
-   * down one at a time.
+   * Returns the needed changes, without side effects. The engine calls it again after each wave, and applies changes
+   * that take a member down one at a time.
    */
   next(desired: W, observed: S): Change<S>[]
 }
@@ -84,8 +84,8 @@ export interface Stage<W, S, T = unknown> {
   /** The run resumes after the last stage for which this returns true. */
   reached(desired: W, observed: S): boolean
   /**
-   * Waits until `reached` returns true before the next stage begins. Without this, the stage ends as soon as its steps return no changes,
-   * which they also do while no member is healthy.
+   * Waits until `reached` returns true before the next stage begins. Without this, the stage ends as soon as its steps
+   * return no changes, which they also do while no member is healthy.
    */
   waitUntilReached?: true
   /** @deprecated Use `waitUntilReached`. Playbooks for the first release have this name. */
@@ -94,7 +94,10 @@ export interface Stage<W, S, T = unknown> {
   begun?(desired: W, observed: S): boolean
   /** Tells the user what to do before the next stage. The run ends here, and `--continue` resumes it. */
   pause?: string
-  /** Steps of a side feature. They run after the last stage, and their failure is a warning that names `what` and the command `next`. */
+  /**
+   * The steps of a side feature, which run after the last stage. If they fail, the run only prints a warning that names
+   * `what` and the command `next`.
+   */
   optional?: { steps: readonly Step<W, S>[]; what: string; next: string }
 }
 
@@ -106,8 +109,8 @@ export interface Provider<W, S, T = unknown> {
   readonly probes: (host: string, when?: 'before changes' | 'during changes') => Probe[]
   readonly observedFrom: (readings: ReadonlyMap<string, HostReading>) => S
   /**
-   * Prepares certificates and binaries on the controller, and returns the desired state. Only `apply` writes or downloads. `compare` returns
-   * undefined if a change is certain, for example if there are no certificates yet.
+   * Prepares certificates and binaries on the controller, and returns the desired state. Only `apply` writes or
+   * downloads. `compare` returns undefined if a change is certain, for example if there are no certificates yet.
    */
   readonly prepare: (observed: S, options: Preparation<T>) => Promise<W | undefined>
   /** Returns all problems that depend on the hosts alone. */

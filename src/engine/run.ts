@@ -30,7 +30,8 @@ export async function converge<W, S, T>(
   context.signal.throwIfAborted()
   const locks = await takeLocks(context.connections, context.fence, { ...context, probes: provider.probes }).catch(
     async (error: unknown) => {
-      // If a lock cannot be taken, the host may be unfit for a member. The checks in `compareWithoutLocks` explain that better.
+      // If a lock cannot be taken, the host may be unfit for a member. The checks in `compareWithoutLocks` explain that
+      // better.
       const isHeld = error instanceof DeployError && error.exitCode === exitCode.refused
       if (provider.certainToChange === true && !isHeld && !context.signal.aborted) await compareWithoutLocks()
       throw error

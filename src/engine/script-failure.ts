@@ -1,6 +1,6 @@
 import type { ErrorFacts } from '../base/errors.ts'
 
-/** Describes a failure of which only the host's error message shows the cause, such as a full disk or a read-only file system. */
+/** Describes a failure whose cause only the host's message shows, such as a full disk or a read-only file system. */
 export function scriptFailure(
   host: string,
   what: string,

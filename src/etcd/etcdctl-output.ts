@@ -4,7 +4,10 @@ import { plainWord } from '../base/plain-word.ts'
 import { reportedVersion } from './releases/reported-version.ts'
 import { isPlainUrl } from './urls.ts'
 
-/** Parsers for the output of etcdctl 3.3 to 3.7. They return undefined for invalid output, and never throw. Names, URLs and versions are safe in a suggested command. */
+/**
+ * These functions parse the output of etcdctl 3.3 to 3.7. They return undefined for invalid output, and never throw.
+ * The names, URLs and versions that they return are safe to use in a suggested command.
+ */
 
 export interface MemberList {
   clusterId: string
@@ -88,8 +91,8 @@ export function parseAlarms(text: string): Alarm[] | undefined {
 }
 
 /**
- * `endpoint health`, as text or with `-w json`: whether every listed endpoint is healthy. With an alarm, an endpoint is unhealthy in 3.5
- * and later, but healthy in 3.3 and 3.4.
+ * `endpoint health`, as text or with `-w json`: whether every listed endpoint is healthy. With an alarm, an endpoint is
+ * unhealthy in 3.5 and later, but healthy in 3.3 and 3.4.
  */
 export function parseEndpointHealth(text: string): boolean {
   const lines = text.split('\n').map((line) => line.trim())

@@ -1,6 +1,6 @@
 import type { Cluster, HostCluster, Node, SecretSource } from '../inventory/model.ts'
 
-/** The files that a feature puts on the hosts of members. The probe of a host and its desired state both come from `list`. */
+/** The files that a feature puts on member hosts. Both the probe and the desired state come from `list`. */
 export interface FeatureFiles {
   /** The name of the step that installs them, and their key in `DesiredMember.featureFiles`. */
   step: string

@@ -2,7 +2,7 @@
 export type Starter =
   /** `isPackaged`: the file belongs to a package of the distribution. */
   | { kind: 'unit'; name: string; file: string; isPackaged: boolean; isEnabled: boolean }
-  /** A unit that is not only for this etcd, such as that of supervisord or sshd. `others` are the names of its other processes. */
+  /** The unit runs more than this etcd, like that of supervisord or sshd. `others` names its other processes. */
   | { kind: 'shared'; name: string; others: readonly string[] }
   /** A static Pod: the kubelet runs it as long as this file exists. */
   | { kind: 'manifest'; file: string }

@@ -56,7 +56,7 @@ export const wrapperFolders = {
   usual: '/usr/local/bin',
   /** For hosts with a read-only /usr. */
   writable: '/opt/bin',
-  /** For hosts whose sudo does not search the usual one. Not /usr/bin, because packages install the real etcdctl there. */
+  /** This is used if sudo does not search the usual directory. /usr/bin is left to the real etcdctl of packages. */
   sudo: '/usr/sbin',
 }
 
@@ -68,7 +68,7 @@ export function wrapperPath(
   return `${folder}/${name === 'etcd' ? tool : `${tool}-${name}`}`
 }
 
-/** Every path at which a host may have a wrapper of this cluster. The paths of the real programs are never among them. */
+/** Returns every path at which a host may have a wrapper of this cluster, but never the path of a real program. */
 export function possibleWrappers(cluster: Pick<Cluster, 'paths' | 'service'>): string[] {
   const { bin, wrapper = wrapperFolders.usual } = cluster.paths
   return [...new Set([wrapper, ...Object.values(wrapperFolders)])].flatMap((folder) =>

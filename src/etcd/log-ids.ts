@@ -5,8 +5,8 @@ export interface LogIds {
 }
 
 /**
- * Reads the IDs from the first bytes of a log file. Each file begins with a checksum record and a metadata record, since etcd 2.0
- * (server/storage/wal: encoder.go, walpb/record.proto). Returns undefined for bytes in any other form.
+ * Reads the IDs from the first bytes of a log file. Each file begins with a checksum record and a metadata record,
+ * since etcd 2.0 (server/storage/wal: encoder.go, walpb/record.proto). Returns undefined for bytes in any other form.
  */
 export function readLogIds(log: Uint8Array): LogIds | undefined {
   const bytes = Buffer.from(log)

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 
 /**
- * Computes the IDs of a new cluster and its members, in hexadecimal, before the first member starts. etcd derives them only from the token
- * and the peer URLs, in the same way since 3.0 (server/etcdserver/api/membership: computeMemberID, genID).
+ * Computes the IDs of a new cluster and its members, in hexadecimal, before the first member starts. etcd derives them
+ * only from the token and the peer URLs, in the same way since 3.0 (server/etcdserver/api/membership: computeMemberID,
+ * genID).
  */
 export function idsOfNewCluster(peerUrls: readonly string[], token: string): { clusterId: string; members: string[] } {
   const members = peerUrls.map((url) => idOf(url + token))

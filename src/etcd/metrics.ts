@@ -1,6 +1,9 @@
 /** Values from a member's `/metrics` that etcdctl does not print. Missing ones are undefined. */
 export interface MemberMetrics {
-  /** Member ID → number of working connections to it. Also shows one-way failures, which `/health` does not. 3.3 has no such metric. */
+  /**
+   * The number of working connections to each peer, by member ID. Unlike `/health`, it also shows one-way failures.
+   * etcd 3.3 has no such metric.
+   */
   activePeers: ReadonlyMap<string, number>
   /** Unlike the status, it needs no login. */
   version?: string | undefined

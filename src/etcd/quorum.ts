@@ -5,7 +5,10 @@ export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1
 }
 
-/** `unknown`: the member did not answer. It may still be voting, so it must not be stopped, and its vote does not count as healthy. */
+/**
+ * `unknown` means that the member did not answer. It does not count as healthy, but it must not be stopped either,
+ * because it may still be voting.
+ */
 export type Health = 'healthy' | 'down' | 'unknown'
 
 export interface Voter {
@@ -20,7 +23,7 @@ export type Verdict =
   /** The user may still allow `none-to-spare`, as the cluster is too small to stop any voter, and `not-known`. */
   | { kind: 'refused'; arithmetic: string; because: 'quorum-would-be-lost' | 'none-to-spare' | 'not-known' }
 
-/** The quorum check: whether this member can be stopped without losing quorum, according to the current health of the voters. */
+/** This is the quorum check. It decides by the voters' current health if the quorum survives stopping this member. */
 export function mayTakeDown(name: string, voters: readonly Voter[], learners: readonly string[] = []): Verdict {
   if (learners.includes(name)) return { kind: 'already-down' }
   const self = voters.find((voter) => voter.name === name)
@@ -32,8 +35,9 @@ export function mayTakeDown(name: string, voters: readonly Voter[], learners: re
 }
 
 /**
- * Whether etcd accepts a new member or learner. It requires a quorum of the larger cluster: with one of three voters down, it rejects every
- * add, with one of four it does not. Older releases require all voters. A second member can always be added.
+ * Whether etcd accepts a new member or learner. It requires a quorum of the larger cluster: with one of three voters
+ * down, it rejects every add, with one of four it does not. Older releases require all voters. A second member can
+ * always be added.
  */
 export function mayAdd(voters: readonly Voter[], version: string): Verdict {
   if (!addsWithoutAllVoters(version)) return enoughHealthy(voters, voters.length, `to add a member, etcd ${version}`)

@@ -1,7 +1,7 @@
 /** etcd's default, also for the value 0. */
 const defaultBytes = 2 * 2 ** 30
 
-/** Returns the quota that `quota-backend-bytes` means to etcd: a negative value disables it. Undefined if the value is not a number. */
+/** Reads `quota-backend-bytes` as etcd does: a negative value means no quota. Returns undefined for a non-number. */
 export function quotaOf(setting: string | undefined): number | undefined {
   const set = Number(setting ?? 0)
   if (!Number.isFinite(set)) return undefined

@@ -69,12 +69,12 @@ function clientAddresses(client: Pick<ClientEndpoint, 'listen' | 'alsoListen' | 
   return addsNone ? named : [...named, '127.0.0.1']
 }
 
-/** Whether a URL from a host may appear in a suggested command. A URL parser alone accepts quotes and `;` in the name of a host. */
+/** Checks that a host's URL is safe in a suggested command. A URL parser accepts quotes and `;` in a host name. */
 export function isPlainUrl(text: string): boolean {
   return /^[a-z]{1,10}:[\w.:/@+[\]-]{1,500}$/i.test(text) && placeIn(text) !== undefined
 }
 
-/** Returns undefined if the text is no URL, or if it has no plain address: that may get into an inventory or the arguments of ssh. */
+/** Accepts only a URL with a plain address, because the address may end up in an inventory or in ssh's arguments. */
 export function placeIn(text: string): { address: string; port: number } | undefined {
   if (!URL.canParse(text)) return undefined
   const { hostname, port, protocol } = new URL(text)

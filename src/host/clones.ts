@@ -48,7 +48,7 @@ function clone(host: string, original: string, hasSameId: boolean): Warning {
   }
 }
 
-/** `id`: the machine ID, which clones share. `machine`: differs between machines, and also between containers on one machine. */
+/** `id` is the machine ID, which clones share. `machine` differs between machines, and even between containers. */
 async function identityOf(
   host: Host,
   signal: AbortSignal,

@@ -27,8 +27,9 @@ export async function connect(target: SshTarget, name: string, options: ConnectO
 }
 
 /**
- * Logs in to all hosts, at most `concurrency` at the same time. Nodes behind the same jump host share one connection to it. If a node has
- * several targets, they are addresses of the same host: all are tried together, and the first is preferred.
+ * Logs in to all hosts, at most `concurrency` at the same time. Nodes behind the same jump host share one connection to
+ * it. If a node has several targets, they are addresses of the same host: all are tried together, and the first is
+ * preferred.
  */
 export async function connectAll(
   targets: ReadonlyMap<string, SshTarget | readonly SshTarget[]>,

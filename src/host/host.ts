@@ -8,24 +8,28 @@ export interface Host {
   /** The host's SSH host keys that are known from the login, in base64. */
   readonly hostKeys?: readonly string[]
   /**
-   * Runs blocks of POSIX shell in order, as root (through sudo if the SSH user is not root), in one command and one round trip. A failed
-   * block is a result. The promise rejects only after a lost connection, a refused sudo, a missed deadline or an abort.
+   * Runs blocks of POSIX shell in order, as root (through sudo if the SSH user is not root), in one command and one
+   * round trip. A failed block is a result. The promise rejects only after a lost connection, a refused sudo, a missed
+   * deadline or an abort.
    */
   run(blocks: readonly Script[], options: RunOptions): Promise<RunResult>
   /**
-   * Runs one command with exactly these words and passes its output on immediately, without keeping any. The command ends with the
-   * connection. Rejects if the command could not be started or the connection was lost.
+   * Runs one command with exactly these words and passes its output on immediately, without keeping any. The command
+   * ends with the connection. Rejects if the command could not be started or the connection was lost.
    */
   stream(words: readonly string[], options: StreamOptions): Promise<StreamEnd>
   /**
-   * Takes the host's lock and runs the blocks (without files) in the same command. A process on the host holds the lock until `release`,
-   * until the connection ends, or until no keep-alive has arrived for 50 s. The next controller that takes the lock first ends our
-   * remaining scripts.
+   * Takes the host's lock and runs the blocks (without files) in the same command. A process on the host holds the lock
+   * until `release`, until the connection ends, or until no keep-alive has arrived for 50 s. The next controller that
+   * takes the lock first ends our remaining scripts.
    */
   lock(fence: Fence, blocks: readonly Script[], options: LockOptions): Promise<Locked | HeldByOther>
-  /** Opens a TCP connection through the host's sshd, for TLS handshakes. Rejects with `ForwardingRefused` if sshd forbids it. */
+  /** Opens a TCP connection through sshd, for TLS handshakes. Rejects with `ForwardingRefused` if sshd forbids it. */
   dial(address: string, port: number, signal: AbortSignal): Promise<Duplex>
-  /** The same through a command of the SSH user, for an sshd that forwards nothing. It needs bash on the host, and one session. */
+  /**
+   * Works like `dial`, but through a command of the SSH user, for an sshd that forbids forwarding. It needs bash on the
+   * host and one SSH session.
+   */
   dialByShell?(address: string, port: number, signal: AbortSignal): Promise<Duplex>
   /** The totals of this connection. */
   readonly cost: { commands: number; bytesSent: number; bytesReceived: number }
@@ -36,17 +40,22 @@ export interface Host {
 
 /** A script is sent on stdin, never in argv. Its values are positional parameters ($1, $2, …), never interpolated. */
 export interface Script {
-  /** POSIX sh. Runs in a subshell under `set -eu`, LC_ALL=C, umask 077 and a full PATH, with the functions of prelude.sh. */
+  /**
+   * The script is POSIX sh. It runs in a subshell with `set -eu`, LC_ALL=C, umask 077, a full PATH and the functions of
+   * prelude.sh.
+   */
   text: string
   args?: readonly string[]
   /**
-   * Installed when the script calls `install_files`: each file is written beside its target, verified by checksum and synced, then all are
-   * renamed together. If the script does not call it (`[ … ] || install_files`), the host ignores the files.
+   * Installed when the script calls `install_files`: each file is written beside its target, verified by checksum and
+   * synced, then all are renamed together. If the script does not call it (`[ … ] || install_files`), the host ignores
+   * the files.
    */
   files?: readonly FilePut[]
   /**
-   * The script changes files. Before it counts as ended, the host syncs the file systems of the system's directories, of its files, and of
-   * its arguments that are absolute paths. The engine sets this for each change, and for each script with a fence or with files.
+   * The script changes files. Before it counts as ended, the host syncs the file systems of the system's directories,
+   * of its files, and of its arguments that are absolute paths. The engine sets this for each change, and for each
+   * script with a fence or with files.
    */
   changes?: boolean
 }
@@ -61,8 +70,9 @@ export interface FilePut {
 }
 
 /**
- * Bytes in memory, or a large file on the controller that is streamed. Checksums are in hex; BLAKE2b (512 bits) is for hosts with b2sum. If
- * there is a compressed copy (`gzip`), it is sent instead and unpacked on the host; the checksums are those of the unpacked file.
+ * Bytes in memory, or a large file on the controller that is streamed. Checksums are in hex; BLAKE2b (512 bits) is for
+ * hosts with b2sum. If there is a compressed copy (`gzip`), it is sent instead and unpacked on the host; the checksums
+ * are those of the unpacked file.
  */
 export type FileContent =
   | { kind: 'bytes'; bytes: Uint8Array; sha256: string }
@@ -90,15 +100,22 @@ export interface RunOptions {
   onLine?: (index: number, line: string) => void
   /** Receives the number of bytes of file content sent so far, and their total. */
   onUpload?: (sent: number, total: number) => void
-  /** Receives what a script reports after `report_growth TOTAL PATH`: the bytes by which that file or directory has grown. */
+  /** After a script calls `report_growth TOTAL PATH`, receives the bytes by which that file or directory has grown. */
   onProgress?: (done: number, total: number) => void
-  /** Bytes that a single block without files reads from descriptor 3. They have no end, so the script must know their number. */
+  /**
+   * The script reads these bytes from descriptor 3. It gets no end of file, so it must know their number. This works
+   * only for a single block without files.
+   */
   input?: AsyncIterable<Uint8Array>
-  /** Receives stdout instead of the result, for example a snapshot. Only with a single block without files: under sudo, both need the one private pipe. */
+  /**
+   * Receives stdout, such as a snapshot, which the result then lacks. This works only for a single block without files,
+   * because under sudo the output and the files need the same private pipe.
+   */
   stdoutTo?: (chunk: Uint8Array) => void
   /**
-   * Required for scripts that change the host: the script refuses to run if this run no longer holds the lock. Child processes are
-   * recognised by an open file descriptor, which sudo would close: use runuser or setpriv within a script.
+   * Required for scripts that change the host: the script refuses to run if this run no longer holds the lock. Child
+   * processes are recognised by an open file descriptor, which sudo would close: use runuser or setpriv within a
+   * script.
    */
   fence?: Fence
 }
@@ -141,10 +158,10 @@ export interface Fence {
   keeper?: LockKeeper
 }
 
-/** A file on each host, to which the process that holds the lock appends lines. This costs no round trip, and never fails a run. */
+/** A file on each host to which the lock's process appends lines. This costs no round trip and never fails a run. */
 export interface LockLog {
   path: string
-  /** Called when the lock of a host is taken. Returns a function that is called just before the release, also of a lost lock. */
+  /** Runs when a host's lock is taken. The returned function runs just before the release, even of a lost lock. */
   open(host: string, append: (line: string) => void): (isHeld: boolean) => void
   /** Called before each script that runs under the lock. */
   onChange(): void

@@ -12,8 +12,8 @@ export interface Route<Way> {
 }
 
 /**
- * Finds routes. All nodes behind a jump host share one connection to it, which is closed after the last of them. `abandoned` aborts when
- * this route is no longer needed, although the run continues.
+ * Finds routes. All nodes behind a jump host share one connection to it, which is closed after the last of them.
+ * `abandoned` aborts when this route is no longer needed, although the run continues.
  */
 export type FindRoute<Way> = (
   name: string,

@@ -7,7 +7,7 @@ export interface Failure {
   error: DeployError
 }
 
-/** Combines the errors of all addresses of a host. A refusal, such as a changed host key, takes precedence over other errors. */
+/** Combines the errors of all addresses of a host. A refusal, such as for a changed host key, takes precedence. */
 export function noneAnswered(node: string, failures: readonly Failure[]): DeployError {
   const refused = failures.find(({ error }) => error.exitCode === exitCode.refused)
   if (refused !== undefined) return withOthers(node, refused, failures)

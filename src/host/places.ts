@@ -11,8 +11,8 @@ import { noneAnswered, type Failure } from './none-answered.ts'
 import type { Transport } from './transport.ts'
 
 /**
- * Logs in to a host that has several possible addresses, the first preferred. Tries all at the same time, because a dead address may not
- * answer before the timeout.
+ * Logs in to a host that has several possible addresses, the first preferred. Tries all at the same time, because a
+ * dead address may not answer before the timeout.
  */
 export async function logInAtAny<C extends Connected, Way>(
   transport: Transport<C, Way>,
@@ -55,7 +55,10 @@ export async function logInAtAny<C extends Connected, Way>(
 /** How long to wait for a preferred address after another one has answered. */
 const graceMs = 1000
 
-/** A login saves the host's key for a new address. The next command knows only that address, so this login must not be abandoned at once. */
+/**
+ * Waits a while for the login at a new address, which saves the host's key for that address. The next command knows
+ * only the new address, and needs this key.
+ */
 async function untilKeyIsSaved({
   target,
   connection,

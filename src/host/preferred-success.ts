@@ -1,6 +1,6 @@
 /**
- * Returns the index of the first attempt, in list order, that succeeds within `graceMs` after the fastest success. Returns undefined if all
- * attempts fail.
+ * Returns the index of the first attempt, in list order, that succeeds within `graceMs` after the fastest success.
+ * Returns undefined if all attempts fail.
  */
 export async function preferredSuccess(
   attempts: readonly Promise<unknown>[],

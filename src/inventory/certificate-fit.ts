@@ -18,8 +18,8 @@ interface Misfit {
 }
 
 /**
- * Finds settings with which members would reject the certificates that etcd-deploy issues: their peers', or that of etcdctl on the hosts.
- * etcd starts with such settings, but the member never becomes healthy.
+ * Finds settings with which members would reject the certificates that etcd-deploy issues: their peers', or that of
+ * etcdctl on the hosts. etcd starts with such settings, but the member never becomes healthy.
  */
 export function certificateFitProblems(inventory: Parts): InventoryProblem[] {
   const checked = checkVersion(inventory.version)
@@ -40,7 +40,10 @@ export function certificateFitProblems(inventory: Parts): InventoryProblem[] {
   return [...new Map(found.toReversed()).values()].toReversed()
 }
 
-/** etcd-deploy puts an allowed name into the certificates, so there must be one that all members admit and that a certificate can contain. */
+/**
+ * etcd-deploy puts an allowed name into the certificates, so there must be a name that all members admit and that a
+ * certificate can contain.
+ */
 function allowedNames(values: Values, all: readonly { settings: Values }[]): Misfit[] {
   return allowedNameFlags.flatMap((key) => {
     if (values[key] === undefined) return []

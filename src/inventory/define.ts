@@ -8,7 +8,10 @@ export function defineInventory(inventory: Inventory): Inventory {
 
 /** Describes one etcd cluster. Only `cluster`, `version` and `nodes` are required. */
 export interface Inventory {
-  /** Name of the cluster, used in certificates and in files on the hosts; `down` asks you to type it. Letters, digits, `.`, `_`, `-`. */
+  /**
+   * The name of the cluster, which is used in certificates and in files on the hosts. `down` asks you to type it. It
+   * may contain letters, digits, `.`, `_` and `-`.
+   */
   cluster: string
   /** etcd's full version, 3.3 or later: `'3.6.17'`. */
   version: string
@@ -22,7 +25,10 @@ export interface Inventory {
   settings?: Settings
   /** Certificates. Default: mutual TLS with ECDSA P-256 keys. */
   tls?: TlsOptions
-  /** Directories on the hosts: one for everything, or each by itself. Absolute paths of letters, digits, `.`, `_`, `-`, `+`, `@`. */
+  /**
+   * The directories on the hosts: either one for everything, or each set separately. Paths must be absolute, and may
+   * contain letters, digits, `.`, `_`, `-`, `+` and `@`.
+   */
   paths?: PathPreset | PathOptions
   /** The systemd unit, its user and its groups. */
   service?: ServiceOptions
@@ -30,7 +36,10 @@ export interface Inventory {
   backup?: BackupOptions
   /** Users and roles of etcd. Default: none, so every client may read and change all keys. */
   auth?: AuthOptions
-  /** Keeps `pki/` and the inventory on the hosts too, encrypted, so that any controller can take over. Default: only on this controller. */
+  /**
+   * Keeps an encrypted copy of `pki/` and the inventory on the hosts, so that any controller can take over. By default,
+   * only this controller has them.
+   */
   state?: StateOptions
 }
 
@@ -40,7 +49,10 @@ export interface StateOptions {
 }
 
 export interface AuthOptions {
-  /** The user root. etcd-deploy needs its password if no certificate is a login: with `tls.mode` `'server'` or `'off'`. */
+  /**
+   * The user root. etcd-deploy needs its password if it cannot log in with a certificate: if `tls.mode` is `'server'`
+   * or `'off'`, or if `tls.clientCertAuth` is `false`.
+   */
   root?: { password: SecretOption }
   /** The keys that each role may read and write. The role `root` is built into etcd. */
   roles?: Record<string, RoleOptions>
@@ -56,37 +68,57 @@ export interface RoleOptions {
   readWrite?: Keys[]
 }
 
-/** A prefix (`''`: all keys), a single key, or the keys from `from` up to but without `to`. Without `to`, the range has no end. */
+/**
+ * A prefix, a single key, or the keys from `from` up to but not including `to`. The prefix `''` means all keys. Without
+ * `to`, the range has no end.
+ */
 export type Keys = string | { key: string } | { from: string; to?: string }
 
 export interface UserOptions {
   /** Names in `auth.roles`, or `'root'`. */
   roles: string[]
-  /** Default: none; the user logs in by a certificate with its name as common name. `'keep'`: the password that etcd has already. */
+  /**
+   * The user's password. `'keep'` keeps the password that etcd already has. By default, the user has none, and logs in
+   * with a certificate whose common name is the user's name.
+   */
   password?: SecretOption | 'keep'
 }
 
 export interface BackupOptions {
   /** Time between two backups on each host: `'30m'`, `'6h'`, `'1d'`. */
   every: string
-  /** How many backups each host keeps: the last ones, and the newest of each day and week. Default: `{ last: 8, daily: 14, weekly: 8 }`. */
+  /**
+   * How many backups each host keeps: the most recent ones, and the newest of each day and of each week. Default:
+   * `{ last: 8, daily: 14, weekly: 8 }`.
+   */
   keep?: { last?: number; daily?: number; weekly?: number }
-  /** Time between two runs that save all changes since the last one, for a restore to a point in time: `'1m'`. Default: none. */
+  /**
+   * How often to save all changes since the previous run, such as `'1m'`. This allows a restore to a point in time.
+   * Default: none.
+   */
   journal?: string
   /** Time between two tests that restore the newest backup: `'7d'`. Default: none. */
   test?: string
   /** Directory on the hosts. Default: `/var/backups/etcd`, or with another `service.name` instead of `etcd`. */
   directory?: string
-  /** If this directory exists on a host, the timers write metrics into it. Default: `/var/lib/prometheus/node-exporter`. */
+  /**
+   * If this directory exists on a host, the timers write metrics into it. Default: `/var/lib/prometheus/node-exporter`.
+   */
   metricsDirectory?: string
-  /** Command that copies each backup to another place. `{file}` is its path, `{name}` a unique name, `{secrets}` the directory of `secrets`. */
+  /**
+   * A command that copies each backup to another place. `{file}` stands for the backup's path, `{name}` for a unique
+   * name, and `{secrets}` for the directory with the files of `secrets`.
+   */
   copyWith?: string[]
   /** Files for `copyWith`, by their names on the hosts. Only root can read them there. */
   secrets?: Record<string, { env: string } | { file: string }>
 }
 
 export interface NodeOptions {
-  /** IP address or DNS name where members and clients reach the node. Required unless `peer` and `client` have their own. */
+  /**
+   * The IP address or DNS name at which members and clients reach the node. It is required unless both `peer` and
+   * `client` have their own address.
+   */
   address?: string
   /** Where the other members reach the node, if that differs. */
   peer?: PeerOptions
@@ -107,7 +139,10 @@ export interface PeerOptions {
   address?: string
   /** Default: 2380. */
   port?: number
-  /** IP addresses in `--listen-peer-urls`. Default: `address`; `127.0.0.1` for `localhost`, and `0.0.0.0` for other DNS names. */
+  /**
+   * The IP addresses in `--listen-peer-urls`. The default is `address` if that is an IP address, `127.0.0.1` if it is
+   * `localhost`, and `0.0.0.0` if it is another DNS name.
+   */
   listen?: string | string[]
 }
 
@@ -116,16 +151,25 @@ export interface ClientOptions {
   address?: string
   /** Default: 2379. */
   port?: number
-  /** IP addresses in `--listen-client-urls`. Default: `address`; `127.0.0.1` for `localhost`, and `0.0.0.0` for other DNS names. */
+  /**
+   * The IP addresses in `--listen-client-urls`. The default is `address` if that is an IP address, `127.0.0.1` if it is
+   * `localhost`, and `0.0.0.0` if it is another DNS name.
+   */
   listen?: string | string[]
-  /** `true`: also listen on 127.0.0.1 (default); `false`: only on `listen`; `'http'`: on loopback without TLS, for every user of the host. */
+  /**
+   * With `true`, the default, the member also listens on 127.0.0.1. With `false`, it listens only on `listen`. With
+   * `'http'`, it listens on loopback without TLS, open to every user of the host.
+   */
   loopback?: boolean | 'http'
   /** Addresses or DNS names in `--advertise-client-urls`, which etcd gives to clients. Default: `address`. */
   advertise?: string | string[]
 }
 
 export interface SshOptions {
-  /** SSH client: the library `ssh2` (default), or `openssh`, the installed `ssh`, for SSH certificates, FIDO keys, GSSAPI and PKCS#11. */
+  /**
+   * The SSH client. The default is the library `ssh2`. `openssh` uses the installed `ssh`, which supports SSH
+   * certificates, FIDO keys, GSSAPI and PKCS#11.
+   */
   transport?: 'ssh2' | 'openssh'
   /** Address or DNS name of the SSH server, or a `Host` in the OpenSSH configuration. Default: the node's `address`. */
   host?: string
@@ -133,21 +177,36 @@ export interface SshOptions {
   port?: number
   /** SSH user. Default: your own user name, or from `config`. */
   user?: string
-  /** Private key files, tried in this order. Default: `~/.ssh/id_ed25519`, `id_ecdsa` and `id_rsa`, if they exist, or from `config`. */
+  /**
+   * The private key files, which are tried in this order. Default: those of `~/.ssh/id_ed25519`, `id_ecdsa` and
+   * `id_rsa` that exist, or the keys from `config`.
+   */
   key?: string | string[]
   /** For password and keyboard-interactive login. */
   password?: SecretOption
   /** For encrypted keys. */
   passphrase?: SecretOption
-  /** SSH agent: `true` uses the one at SSH_AUTH_SOCK, a path the one at that socket, `false` none. Default: SSH_AUTH_SOCK, if set. */
+  /**
+   * The SSH agent. `true` uses the agent at SSH_AUTH_SOCK, a path uses the agent at that socket, and `false` uses none.
+   * Default: SSH_AUTH_SOCK, if it is set.
+   */
   agent?: boolean | string
-  /** Jump hosts, nearest first: `'user@host:port'` or a record. They inherit user, key and agent from the host behind. `false`: none. */
+  /**
+   * The jump hosts, nearest first, each as `'user@host:port'` or as an object. They inherit user, key and agent from
+   * the host behind them. `false` uses no jump host.
+   */
   jump?: false | Jump | Jump[]
-  /** OpenSSH client configuration to read; the inventory overrides it. `false`: none. Default: `~/.ssh/config`, if it exists. */
+  /**
+   * The OpenSSH client configuration to read, or `false` to read none. The inventory overrides its settings. Default:
+   * `~/.ssh/config`, if it exists.
+   */
   config?: string | false
   /** Files with host keys. Default: `~/.ssh/known_hosts` and `/etc/ssh/ssh_known_hosts`. */
   knownHosts?: string | string[]
-  /** How to become root: `true`: sudo; `{ password }`: sudo with a password; `false`: never. Default: `true`, unless `user` is root. */
+  /**
+   * How to become root. `true` uses sudo, `{ password }` uses sudo with a password, and `false` never uses sudo.
+   * Default: `true`, unless `user` is root.
+   */
   sudo?: boolean | { password: SecretOption }
   /** Number of hosts that are processed at once. Default: 10. */
   concurrency?: number
@@ -221,11 +280,20 @@ export interface SubjectOptions {
 export interface TlsOptions {
   /** `mutual`: clients need a certificate (default); `server`: they need none; `off`: plain http. */
   mode?: 'mutual' | 'server' | 'off'
-  /** With `mode: 'mutual'`: whether the common name of a client certificate is a user of etcd (`--client-cert-auth`). Default: `true`. */
+  /**
+   * Sets whether etcd treats the common name of a client certificate as a user (`--client-cert-auth`). It applies with
+   * `mode: 'mutual'`. Default: `true`.
+   */
   clientCertAuth?: boolean
-  /** `false`: the certificates of members contain IP addresses only from `sans` and `client.advertise`, so every address of a node must be a DNS name. Default: `true`. */
+  /**
+   * With `false`, the certificates of members contain only the IP addresses in `sans` and `client.advertise`, so every
+   * address of a node must be a DNS name. Default: `true`.
+   */
   ipAddresses?: boolean
-  /** Serial numbers, in hex, of certificates to revoke, also of those that another tool has issued. A revocation is permanent. */
+  /**
+   * The serial numbers, in hex, of the certificates to revoke. These may also be certificates that another tool has
+   * issued. A revocation is permanent.
+   */
   revoked?: string[]
   /** Type of the key of each new certificate. Default: `ecdsa-p256`. */
   key?: 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048' | 'rsa-3072' | 'rsa-4096'
@@ -248,9 +316,12 @@ export interface TlsOptions {
 }
 
 export interface SignerOptions {
-  /** File with the certificate of the CA that signs. Members trust only this one, even if the file has its chain too. */
+  /** The file with the signing CA's certificate. Members trust only this CA, even if the file has its chain too. */
   ca: string
-  /** A command on the controller that signs one request: `['./sign.sh', '{request}', '{certificate}', '{use}']`. Without it, a person signs. */
+  /**
+   * A command on the controller that signs one request, such as `['./sign.sh', '{request}', '{certificate}', '{use}']`.
+   * Without this command, a person signs the requests.
+   */
   signWith?: string[]
   /** `['server']`: it signs only the certificates that clients see, as it also signs for others. Default: all three. */
   for?: ('server' | 'peer' | 'client')[]
@@ -261,7 +332,10 @@ export interface SignerOptions {
 }
 
 export interface ClientCertificateOptions extends SubjectOptions {
-  /** Common name: the user in etcd, if its authentication is enabled. `false`: none, for clients of the JSON gateway with a password. */
+  /**
+   * The common name, which is the user in etcd if authentication is enabled. `false` leaves it out, for clients that
+   * use the JSON gateway with a password.
+   */
   cn: string | false
   /** Default: `leafDays`. */
   days?: number
@@ -293,9 +367,15 @@ export interface PathOptions {
   config?: string
   /** Data directory (`--data-dir`). Default: `/var/lib/etcd`. */
   data?: string
-  /** Directory for the write-ahead log, best on its own disk; etcd uses `member` in it (`--wal-dir`). Default: in the data directory. */
+  /**
+   * The directory for the write-ahead log, ideally on its own disk. etcd uses its subdirectory `member` (`--wal-dir`).
+   * By default, the log is in the data directory.
+   */
   wal?: string
-  /** Directory of the commands `etcdctl` and `etcdutl` for people. Default: `/usr/local/bin`, or a place that fits the host. */
+  /**
+   * The directory of the commands `etcdctl` and `etcdutl` that people run. Default: `/usr/local/bin`, or another
+   * directory that suits the host.
+   */
   wrapper?: string
 }
 

@@ -14,7 +14,10 @@ export function endpoint(node: Partly<NodeOptions>, kind: 'peer' | 'client'): Om
   return { address, port: own.port ?? defaultPorts[kind], ...listening(listens.map(canonicalAddress), loopback) }
 }
 
-/** etcd listens on addresses only. The host itself may resolve its name to another one (127.0.1.1), so listen on all of them. */
+/**
+ * etcd can listen only on IP addresses. For a DNS name it listens on all of them, because the host itself may resolve
+ * its name to another address, such as 127.0.1.1.
+ */
 export function defaultListen(address: string): string {
   if (isAddress(address)) return address
   return address === 'localhost' ? '127.0.0.1' : '0.0.0.0'

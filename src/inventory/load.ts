@@ -15,7 +15,10 @@ const modules = ['inventory', 'etcd-deploy.config'].flatMap((name) =>
 /** A module may read an inventory.json beside it, so it comes first. */
 const names = [...modules, 'inventory.json']
 
-/** Reads and resolves the inventory at `path`, or the nearest one in `cwd` and above. `connects`: the command logs in to hosts. */
+/**
+ * Reads and resolves the inventory at `path`, or else the nearest one in `cwd` or above. `connects` means that the
+ * command logs in to hosts.
+ */
 export async function loadInventory(path: string | undefined, options: LoadOptions = {}): Promise<Cluster> {
   return (await openInventory(path, options)).cluster
 }
@@ -36,7 +39,10 @@ export async function openInventory(
   throw refusal(file, examined.problems, linesOf(await source()))
 }
 
-/** The parser takes long to load, so it runs only if a key that examples begin with starts two lines with little indentation. */
+/**
+ * Finds keys that were pasted twice. The parser is slow to load, so it runs only if two lines with little indentation
+ * start with the same key, and examples begin with that key.
+ */
 async function pastedTwice(source: string): Promise<string[]> {
   const starts = source.matchAll(/^(?: {0,4}|\t)["']?(settings|tls|clients|backup|binaries|service|paths|ssh)["']?:/gm)
   const keys = [...starts].map(([, key]) => key)
@@ -53,7 +59,7 @@ interface LoadOptions {
 interface Loaded {
   /** Absolute path, with symbolic links resolved. */
   file: string
-  /** The file's default export, before checks and defaults. Node runs a file only once, so later reads return the same value. */
+  /** The file's default export, before checks and defaults. Node runs a file once, so every read gets this value. */
   inventory: unknown
 }
 
@@ -108,8 +114,8 @@ function explorer() {
 }
 
 /**
- * Replaces cosmiconfig's own loader, which runs a failed file again with `require` and then reports that error instead. Its search would
- * also skip an inventory that fails with ENOENT itself.
+ * Replaces cosmiconfig's own loader, which runs a failed file again with `require` and then reports that error instead.
+ * Its search would also skip an inventory that fails with ENOENT itself.
  */
 function load(path: string): ReturnType<typeof loadModule> {
   return loadModule(path, 'inventory')

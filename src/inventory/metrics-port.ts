@@ -8,7 +8,10 @@ import type { Partly } from './partly.ts'
 
 const key = 'listen-metrics-urls'
 
-/** Finds a metrics URL on the client or peer port of the same member, with which etcd cannot start. Reports a common setting once. */
+/**
+ * Finds a metrics URL that uses the member's own client or peer port, which keeps etcd from starting. A setting that
+ * all nodes share is reported only once.
+ */
 export function metricsPortProblems({ version, settings = {}, nodes = {} }: Partly<Inventory>): InventoryProblem[] {
   const checked = checkVersion(version)
   if ('message' in checked) return []

@@ -9,7 +9,7 @@ export interface InventoryPlace {
   correction?: number
 }
 
-/** An error for a value of the inventory that the hosts contradict. When it is printed, the correction gets the line number. */
+/** The hosts contradict a value in the inventory. When this error is printed, the correction gets the line number. */
 export class InventoryMistake extends DeployError {
   readonly place: InventoryPlace
 

@@ -92,13 +92,16 @@ export interface Node extends Plain<'node'> {
   settings: Readonly<Record<string, string>>
   /** Directories that replace those of the cluster, if the inventory sets them for this node. */
   paths?: Partial<Pick<Paths, 'data' | 'wal'>>
-  /** The data directory of an etcd that is not converted yet, if the unit of etcd-deploy could not use that directory. */
+  /** The data directory of an etcd that is not converted yet, if etcd-deploy's unit could not use that directory. */
   foundData?: string
   /** The endpoints at `localhost` for which the inventory sets no `listen`. Absent if there are none. */
   localByDefault?: ('peer' | 'client')[]
-  /** Set only while the files of a host are computed: the name to dial there, if the certificate lacks the local address. */
+  /**
+   * The name at which the host reaches its member, if the certificate lacks the local address. It is set only while the
+   * files of a host are computed.
+   */
   dialed?: string
-  /** Set only while the address changes: the previous endpoints, and whether the member's certificates still contain them. */
+  /** During an address change, the previous endpoints, and whether the member's certificates still contain them. */
   formerly?: Endpoints & { named: boolean }
   /** Set only by commands that have found its member running as another tool has set it up. */
   found?: FoundMember
@@ -194,7 +197,7 @@ export interface CommonPaths extends Paths {
   wal?: string
 }
 
-/** The cluster with the paths of one node. Code that uses the data directory requires this type, which only `clusterOn` creates. */
+/** The cluster with one node's paths. Only `clusterOn` creates it, and code that uses the data directory needs it. */
 export interface HostCluster extends Cluster {
   paths: Paths
   commonPaths: CommonPaths

@@ -54,8 +54,8 @@ export function addressesOf({ peer, client }: Endpoints): string[] {
 }
 
 /**
- * Returns the SSH targets to try, as the host may have its old or its new address. The address in the inventory comes first. Before the
- * inventory is edited, that is the old one: so a mistyped new address leads to no other host.
+ * Returns the SSH targets to try, as the host may have its old or its new address. The address in the inventory comes
+ * first. Before the inventory is edited, that is the old one: so a mistyped new address leads to no other host.
  */
 export function placesOf(ssh: SshTarget, move: Move): SshTarget[] {
   return [...new Set([ssh.host, ...endsAt(ssh, move)])].map((host) => ({ ...ssh, host }))

@@ -1,6 +1,6 @@
 import { quoted } from './address.ts'
 
-/** Names of clusters, members and clients appear in etcd's flags, certificates and file names, so they must be safe in all of them. */
+/** Names of clusters, members and clients must be safe in etcd's flags, in certificates and in file names. */
 export function nameProblem(name: string): string | undefined {
   if (name === '') return 'is empty'
   if (name.length > 63) return `a name has at most 63 characters, this one has ${name.length}`
@@ -21,7 +21,7 @@ export function accountProblem(name: string): string | undefined {
   return `${quoted(name)} is not a valid user or group name: use lower case letters, digits, _ - (at most 32, no digit first)`
 }
 
-/** SSH users from a directory service may have unusual names. A leading `-` is rejected, as ssh would read it as an option. */
+/** Allows the unusual user names of directory services, but no leading `-`, which ssh would read as an option. */
 export function loginProblem(name: string): string | undefined {
   return /^[^\s\p{Cc}:@/-][^\s\p{Cc}:/]*$/u.test(name) ? undefined : `${quoted(name)} is not a valid user name`
 }

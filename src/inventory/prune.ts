@@ -3,7 +3,7 @@ import { describe, lookUp, pathText, type InventoryProblem } from './mistakes/de
 import type { Partly } from './partly.ts'
 import { schema } from './schema.ts'
 
-/** Removes invalid parts, so that the rules between the other values can still be checked and all problems are reported at once. */
+/** Removes invalid parts, so that the remaining values can still be checked and all problems are reported at once. */
 export function soundPart(raw: unknown, problems: readonly InventoryProblem[]): Partly<Inventory> {
   const rest = withoutProblems(raw, problems)
   const parsed = schema.safeParse(rest)

@@ -3,7 +3,7 @@ import { schema } from './schema.ts'
 
 export type Path = readonly PropertyKey[]
 
-/** Returns the valid keys at a path of the inventory. Values, and records with free names such as `nodes`, have none. */
+/** Returns the valid keys at an inventory path. Plain values, and records with free names like `nodes`, have none. */
 export function keysAt(path: Path): string[] {
   const schemas = path.reduce<z.core.$ZodType[]>(
     (above, key) => above.flatMap((one) => inside(one, key)),

@@ -40,7 +40,7 @@ export function sshTarget(node: string, address: string, all: Options, own: Opti
   return { ...target, jump: jumps.map((jump) => jumpTarget(jump, options, at)) }
 }
 
-/** A jump host inherits missing options from the host behind it, but its own entry in OpenSSH's configuration overrides them. */
+/** A jump host inherits missing options from the host behind it, unless its own OpenSSH configuration sets them. */
 function jumpTarget(jump: Jump, behind: Options, at: Surroundings): SshTarget {
   const own: JumpOptions = typeof jump === 'string' ? parseJump(jump) : jump
   const { transport, user, key, passphrase, agent, config, knownHosts } = behind

@@ -7,7 +7,7 @@ import { readInventory } from './load.ts'
 import type { Cluster } from './model.ts'
 import { examineInventory, refusal } from './resolve.ts'
 
-/** Resolves an edited inventory before it is saved, from a temporary file beside it, so that imports and relative paths work. */
+/** Resolves an unsaved edit from a temporary file beside the inventory, so that imports and relative paths work. */
 export async function tryInventory(file: string, text: string): Promise<{ cluster: Cluster } | { why: string }> {
   const ending = extname(file)
   const name = `.${basename(file, ending)}.trial-${randomBytes(6).toString('hex')}${ending}`

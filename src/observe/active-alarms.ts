@@ -3,8 +3,8 @@ import { isHealthy } from './members.ts'
 import { reachedHosts, withHost, type ObservedState } from './state.ts'
 
 /**
- * The cluster's alarms, which each member lists in its status. Members without quorum may report old alarms, so they count only if no
- * member is healthy.
+ * The cluster's alarms, which each member lists in its status. Members without quorum may report old alarms, so they
+ * count only if no member is healthy.
  */
 export function activeAlarms(observed: ObservedState): Alarm[] {
   const hosts = reachedHosts(observed).map(([, on]) => on)
@@ -25,7 +25,10 @@ export function withoutAlarms(observed: ObservedState): ObservedState {
   )
 }
 
-/** `memberID:1234 alarm:NOSPACE `, the ID in decimal; `alarm:CORRUPT ` if it is 0. Other errors, such as a missing leader, are no alarms. */
+/**
+ * Parses `memberID:1234 alarm:NOSPACE `, with the ID in decimal, or `alarm:CORRUPT ` if the ID is 0. Other errors, such
+ * as a missing leader, are not alarms.
+ */
 function alarmIn(text: string): Alarm | undefined {
   const found = /^\s*(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)/.exec(text)
   if (found === null) return undefined

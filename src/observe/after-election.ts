@@ -6,8 +6,8 @@ import { observeHosts, type ObserveContext } from './hosts.ts'
 import type { ObservedState } from './state.ts'
 
 /**
- * Reads like `observeHosts`, for checks that may refuse: if the leader has just failed, it waits until the other members have elected a new
- * one.
+ * Reads like `observeHosts`, for checks that may refuse: if the leader has just failed, it waits until the other
+ * members have elected a new one.
  */
 export async function observeAfterElection(context: ObserveContext): Promise<ObservedState> {
   for (let readingsLeft = 3; ; readingsLeft -= 1) {

@@ -3,9 +3,10 @@ import { BlockList, isIP } from 'node:net'
 import type { ObservedAddress, ReachedHost } from './state.ts'
 
 /**
- * The addresses of a host from which its member may connect to peers: etcd compares them with the peer certificate. Service addresses
- * (keepalived, kube-vip, MetalLB) move between hosts and are never a source. A certificate with such an address would be reissued after
- * each move, so clients need it in `sans`. An address that a route names as its source is one in any case.
+ * The addresses of a host from which its member may connect to peers: etcd compares them with the peer certificate.
+ * Service addresses (keepalived, kube-vip, MetalLB) move between hosts and are never a source. A certificate with such
+ * an address would be reissued after each move, so clients need it in `sans`. An address that a route names as its
+ * source is one in any case.
  */
 export function sourceAddresses({ addresses }: Pick<ReachedHost, 'addresses'>): string[] {
   return addresses
@@ -14,8 +15,9 @@ export function sourceAddresses({ addresses }: Pick<ReachedHost, 'addresses'>): 
 }
 
 /**
- * The source addresses from which a host can dial these addresses: those in the same network as the target, or every one of the same
- * family if the target is behind a router. A target that is a name adds none: etcd then resolves the names in the certificate.
+ * The source addresses from which a host can dial these addresses: those in the same network as the target, or every
+ * one of the same family if the target is behind a router. A target that is a name adds none: etcd then resolves the
+ * names in the certificate.
  */
 export function sourcesTowards(host: Pick<ReachedHost, 'addresses'>, targets: readonly string[]): string[] {
   const sources = new Set(sourceAddresses(host))
@@ -46,16 +48,18 @@ export const virtualDevice =
   /^(docker|br-[0-9a-f]{12}$|veth|cni|flannel|cali|cilium|lxc|kube-ipvs|nodelocaldns|tunl|weave|virbr|dummy)/
 
 /**
- * The kernel uses no secondary IPv4 address and no deprecated IPv6 address for new connections. It may use temporary ones (RFC 8981), but
- * they change within a day, too often for a certificate: that needs `sans` and a permanent address.
+ * The kernel uses no secondary IPv4 address and no deprecated IPv6 address for new connections. It may use temporary
+ * ones (RFC 8981), but they change within a day, too often for a certificate: that needs `sans` and a permanent
+ * address.
  */
 function isNoSource({ flags = [] }: ObservedAddress): boolean {
   return flags.some((flag) => ['secondary', 'deprecated', 'temporary'].includes(flag))
 }
 
 /**
- * An address without its own network usually belongs to a service: kube-vip and keepalived add such addresses, also to the loopback device.
- * Exceptions are the only address of a device (some clouds give hosts a single /32) and addresses from DHCP.
+ * An address without its own network usually belongs to a service: kube-vip and keepalived add such addresses, also to
+ * the loopback device. Exceptions are the only address of a device (some clouds give hosts a single /32) and addresses
+ * from DHCP.
  */
 function isFloating(
   { address, device, prefix, flags = [] }: ObservedAddress,

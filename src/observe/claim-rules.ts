@@ -6,11 +6,14 @@ import type { Cluster } from '../inventory/model.ts'
 import type { Values } from './parse/values.ts'
 
 /**
- * The part of an operation record that a host may supply. Root on a host can write any record there, so the schema admits only names,
- * addresses, versions and numbers: no code, no command and no path of the controller.
+ * The part of an operation record that a host may supply. Root on a host can write any record there, so the schema
+ * admits only names, addresses, versions and numbers: no code, no command and no path of the controller.
  */
 export interface ClaimRules<Args = OperationRecord['args']> {
-  /** Keys that the schema lacks are dropped. It must accept its own result, as a suspended claim is written back to the hosts. */
+  /**
+   * Returns the schema of the arguments, which drops unknown keys. The schema must accept its own result, because a
+   * suspended claim is written back to the hosts.
+   */
   args(is: Values, cluster: Cluster): ZodType<Args>
   /** The words after `etcd-deploy` that repeat the arguments. */
   command(args: Args): Suggestion

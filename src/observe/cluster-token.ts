@@ -4,7 +4,7 @@ import { envValues } from '../etcd/settings/env-file.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { ReachedHost } from './state.ts'
 
-/** The token of the cluster in the settings of a host. It gets into `pki/` and the settings of other hosts, so it must be a plain word. */
+/** The token in a host's settings must be a plain word, as it is copied to `pki/` and to other hosts' settings. */
 export function clusterTokenOn(cluster: Cluster, on: ReachedHost | undefined): string | undefined {
   const token = envValues(on?.files.get(layoutOf(cluster).env)?.text ?? '')['ETCD_INITIAL_CLUSTER_TOKEN']
   return token && plainWord(token)

@@ -1,2 +1,2 @@
-/** The function of node:http. An `import` of node:http would read all its exports, and the one for WebSockets loads a whole HTTP client. */
+/** An `import` of node:http would read all its exports, and the one for WebSockets loads a whole HTTP client. */
 export const { request } = process.getBuiltinModule('node:http')

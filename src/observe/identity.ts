@@ -11,8 +11,8 @@ import { matchedMembers, memberNameOn, reportedIds } from './members.ts'
 import { reached, type ObservedState } from './state.ts'
 
 /**
- * Reasons why etcd's members cannot be matched with the nodes of the inventory. No command may change these members until that is
- * corrected.
+ * Reasons why etcd's members cannot be matched with the nodes of the inventory. No command may change these members
+ * until that is corrected.
  */
 export function identityProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const matches = matchedMembers(cluster, observed) ?? []
@@ -54,14 +54,18 @@ export function namesakes(name: string, members: readonly MemberEntry[]): Deploy
     message: `etcd has ${members.length} members named ${name}`,
     tried: "read etcd's list of members",
     answered: listed(members),
-    // `status` numbers these lines. Each begins with "if", so that they do not look like steps that remove both members.
+    // `status` numbers these lines. Each begins with "if", so that they do not look like steps that remove both
+    // members.
     next: members.map(
       ({ id, peerUrls }) => `if the one at ${peerUrls.join(', ')} is dead: ${suggest`member remove ${id}`}`,
     ),
   })
 }
 
-/** Hosts that have the member of another node. A wrong address leads there, and writing the files of this node would stop that member. */
+/**
+ * Finds hosts that have the member of another node, because of a wrong address in the inventory. Writing this node's
+ * files there would stop that member.
+ */
 export function wrongHostProblems(cluster: Cluster, observed: ObservedState, joins?: NodeName): Problem[] {
   const matches = matchedMembers(cluster, observed) ?? []
   return cluster.nodes.flatMap((node) => {

@@ -2,7 +2,7 @@ import type { MemberEntry } from '../etcd/etcdctl-output.ts'
 import { formerPeerUrl, peerUrl } from '../etcd/urls.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 
-/** A sign that a member of etcd's list belongs to a node of the inventory. `id`: the node's own host reports the member's ID. */
+/** A sign that a member in etcd's list belongs to a node. `id` means that the node's host reports the member's ID. */
 export type Sign = 'id' | 'peer URL' | 'name'
 
 export type MemberMatch =
@@ -13,9 +13,9 @@ export type MemberMatch =
   | { kind: 'conflicting'; member: MemberEntry; nodes: readonly Node[] }
 
 /**
- * Matches each member of etcd's list with its node. All code that changes a member or counts its vote uses this function. So no command
- * acts on the wrong member if the inventory is wrong or two members have the same name. `ids` are the member IDs that the nodes' own hosts
- * report.
+ * Matches each member of etcd's list with its node. All code that changes a member or counts its vote uses this
+ * function. So no command acts on the wrong member if the inventory is wrong or two members have the same name. `ids`
+ * are the member IDs that the nodes' own hosts report.
  */
 export function matchMembers(
   cluster: Cluster,
@@ -50,7 +50,10 @@ function signsOf(cluster: Cluster, member: MemberEntry, ids: ReadonlyMap<NodeNam
   }
 }
 
-/** Whether etcd knows the member at the node's address, or at its previous address during a change. http and https count as equal. */
+/**
+ * Returns true if etcd lists the member at the node's address, or at its previous address during a change. http and
+ * https count as equal.
+ */
 export function isAt(cluster: Cluster, node: Node, { peerUrls }: Pick<MemberEntry, 'peerUrls'>): boolean {
   const previous = node.formerly === undefined ? [] : [formerPeerUrl(cluster, node.formerly)]
   const places = [peerUrl(cluster, node), ...previous].map(withoutScheme)
@@ -66,8 +69,9 @@ function nodesOf(signs: Signs): Node[] {
 }
 
 /**
- * A member whose ID and name lead to one node alone is that node's member: its peer URL differs because the address has changed. A name alone
- * counts for nothing if another member of the same name has the node by ID or peer URL: etcd still lists a dead member and its replacement.
+ * A member whose ID and name lead to one node alone is that node's member: its peer URL differs because the address has
+ * changed. A name alone counts for nothing if another member of the same name has the node by ID or peer URL: etcd
+ * still lists a dead member and its replacement.
  */
 function withoutWeakSigns(signs: Signs, all: readonly Signs[]): Signs {
   const [node, ...more] = signs.name

@@ -9,8 +9,8 @@ import { matchMembers, type MemberMatch } from './match-members.ts'
 import { reached, reachedHosts, withHost, type ReachedHost, type ObservedState } from './state.ts'
 
 /**
- * The member list that a healthy member returned last, because the list may have changed during the reading. Undefined if no member
- * returned it.
+ * The member list that a healthy member returned last, because the list may have changed during the reading. Undefined
+ * if no member returned it.
  */
 export function memberList(observed: ObservedState): MemberEntry[] | undefined {
   const hosts = reachedHosts(observed)
@@ -33,7 +33,10 @@ export function reportedIds(observed: ObservedState): Map<NodeName, string> {
   )
 }
 
-/** The member of a node; undefined if etcd has none, if no member reports the list, or if the inventory does not say which member it is. */
+/**
+ * Returns undefined if etcd has no member for the node, if no member reports the member list, or if the inventory does
+ * not identify the member.
+ */
 export function memberOfNode(cluster: Cluster, name: NodeName, observed: ObservedState): MemberEntry | undefined {
   const matches = matchedMembers(cluster, observed) ?? []
   return matches.find((match) => match.kind === 'matched' && match.node.name === name)?.member
@@ -49,7 +52,7 @@ function nodesOf(match: MemberMatch): readonly Node[] {
   return match.kind === 'conflicting' ? match.nodes : []
 }
 
-/** The voters of etcd's list, by the names of their nodes; if no member reports the list, the nodes of the inventory. */
+/** Returns the voters in etcd's list under their node names, or all nodes if no member reports the list. */
 export function voters(cluster: Cluster, observed: ObservedState): Voter[] {
   const matches = matchedMembers(cluster, observed)
   if (matches === undefined)
@@ -71,7 +74,10 @@ export function nameOf(cluster: Cluster, observed: ObservedState, { id }: Pick<M
   return match === undefined ? id : nameIn(cluster, matches, match)
 }
 
-/** The name of the member's node. A member without a node has etcd's name for it, or its ID if that name is missing or belongs to another one too. */
+/**
+ * Returns the name of the member's node. For a member without a node, it returns etcd's name, or the ID if that name is
+ * missing or ambiguous.
+ */
 function nameIn({ nodes }: Cluster, matches: readonly MemberMatch[], match: MemberMatch): string {
   if (match.kind === 'matched') return match.node.name
   const { name, id } = match.member
@@ -91,7 +97,10 @@ function healthWithoutList(cluster: Cluster, name: NodeName, observed: ObservedS
   return on === undefined ? 'unknown' : healthOf(on)
 }
 
-/** The host of a voter, by the name that `voters` gives it; undefined if it is not reached, or if the member there may be another one. */
+/**
+ * Returns the host of a voter, by the name that `voters` gives it. Returns undefined if the host is unreachable, or may
+ * have a different member.
+ */
 export function memberHost(cluster: Cluster, voter: string, observed: ObservedState): ReachedHost | undefined {
   const matches = matchedMembers(cluster, observed)
   if (matches === undefined) return hostWithoutList(cluster, voter, observed)
@@ -161,7 +170,7 @@ export function turnOf(host: ReachedHost): number {
   return isLeader(host) ? 2 : 1
 }
 
-/** The member ID of the next leader: the healthy voter that has applied most. `leader`: the present leader's host or member ID. */
+/** Returns the ID of the healthy voter that has applied most. `leader` is the current leader's host or member ID. */
 export function transfereeFor(observed: ObservedState, leader: NodeName): string | undefined {
   const own = reached(observed, leader)?.etcd?.status?.memberId
   const others = reachedHosts(observed).flatMap(([name, { etcd }]) => {

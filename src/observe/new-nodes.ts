@@ -5,8 +5,8 @@ import { reached, type ObservedState } from './state.ts'
 import { isVacant } from './vacant-hosts.ts'
 
 /**
- * The nodes that `member add` has yet to add: etcd does not list them, and their hosts have no data of a member. A node with data is not
- * new, as its member may have left the others with newer data.
+ * The nodes that `member add` has yet to add: etcd does not list them, and their hosts have no data of a member. A node
+ * with data is not new, as its member may have left the others with newer data.
  */
 export function newNodes(cluster: Cluster, observed: ObservedState): Node[] {
   return cluster.nodes.filter((node) => {

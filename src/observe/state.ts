@@ -70,7 +70,10 @@ export interface ReachedHost {
   etcd: ObservedEtcd | undefined
   /** The size of the database of a stopped member, as it counts for the quota. */
   storedBytes?: number | undefined
-  /** The first top-level keys of the v2 API. `isServed`: the member has listed them; otherwise they were found in its files. */
+  /**
+   * The first top-level keys of the v2 API. `isServed` is true if the member has listed them, and false if they were
+   * found in its files.
+   */
   v2?: { keys: readonly string[]; isServed: boolean } | undefined
   /** The answers to the probes of a playbook's steps, by the names of the probes. */
   answers?: ReadonlyMap<string, Answer>
@@ -88,7 +91,10 @@ export interface Answer {
   stdout: string
 }
 
-/** `rejected`: a firewall rejected the connection; `blocked`: there was no answer; `unroutable`: the host has no route to the address. */
+/**
+ * `rejected` means that a firewall rejected the connection, `blocked` that there was no answer, and `unroutable` that
+ * the host has no route to the address.
+ */
 export type PeerReached = 'open' | 'blocked' | 'rejected' | 'unroutable' | 'unresolved'
 
 export type ObservedFirewall =
@@ -192,14 +198,14 @@ export interface ObservedFormedMarker {
 }
 
 export interface ObservedEtcd {
-  /** A linearizable read through this member succeeded: it has quorum and has applied everything that the leader had committed. */
+  /** A linearizable read succeeded, so this member has quorum and has applied all that the leader had committed. */
   healthy: boolean
   /** The quorum has confirmed that read, but the probe could not log in to get its result. */
   wantsUser?: boolean
   login?: ObservedLogin
   /** The member has said so, although it tells its status only after a login. See `isLeaderless`. */
   lacksLeader?: boolean
-  /** `LOCAL REMOTE 01`, the format of /proc/net/tcp, for established connections to the peers' ports. Absent if not read. */
+  /** Established connections to the peers' ports, as in /proc/net/tcp: `LOCAL REMOTE 01`. Absent if not read. */
   peerConnections?: readonly string[]
   /** Only a read without quorum succeeded, as on a learner or on a member without leader. */
   answers?: boolean

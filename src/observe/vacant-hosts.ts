@@ -9,7 +9,10 @@ import { hasMemberData } from './data/member-data.ts'
 import { matchedMembers } from './members.ts'
 import { reached, type ObservedState, type ReachedHost } from './state.ts'
 
-/** A node whose host has neither process nor data of its member. etcd has that member at another address, where no command reaches it. */
+/**
+ * A node whose host has neither the process nor the data of its member. etcd lists that member at another address,
+ * where no command reaches it.
+ */
 export interface VacantHost {
   node: Node
   member: MemberEntry

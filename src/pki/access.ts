@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { quoteIfNeeded } from '../base/quote.ts'
 import { hasCode } from './publish.ts'
 
-/** Refuses a directory of keys that other users could read, change or have created: the directory itself and everything below `cluster`. */
+/** Refuses if other users could read, change or have created the key directory `root` or anything below `cluster`. */
 export function refuseUnsafe(root: string, cluster: string): void {
   // Check the root first: if it belongs to another user, the entries below may not be visible.
   const problem = problemOf(root, root) ?? problemBelow(cluster, root)

@@ -5,7 +5,10 @@ import type { Authority } from './state.ts'
 
 export const leafKinds: readonly LeafKind[] = ['server', 'peer', 'client']
 
-/** The CA of a generation that signs this kind of certificate. Without a kind: its main CA, which signs the revocation list. */
+/**
+ * Returns the CA of a generation that signs this kind of certificate. Without a kind, it returns the main CA, which
+ * signs the revocation list.
+ */
 export function authorityFor<T extends Authority>(
   all: readonly T[],
   generation: number,

@@ -7,7 +7,10 @@ import { keyPem, readKey } from './keys.ts'
 import { encryptPkcs8 } from './encoding/pbes2.ts'
 import { wrongPassphrase } from './wrong-passphrase.ts'
 
-/** Called only before something is signed. `make`: nothing is encrypted with the passphrase yet, so a typing error must be noticed. */
+/**
+ * Gets the passphrase, and is called only before something is signed. The purpose `make` means that nothing is
+ * encrypted with the passphrase yet, so the function must catch a typing error.
+ */
 export type Passphrase = (purpose: 'open' | 'make') => Promise<Secret>
 
 /** The CA keys of a store: one passphrase for all of them, or none. */
@@ -18,8 +21,8 @@ export interface CaKeys {
 }
 
 /**
- * The decrypted key of one CA. If the inventory sets a passphrase, this first encrypts all keys that are still unencrypted: a passphrase
- * only for the next CA would protect nothing.
+ * The decrypted key of one CA. If the inventory sets a passphrase, this first encrypts all keys that are still
+ * unencrypted: a passphrase only for the next CA would protect nothing.
  */
 export async function openCaKey(keys: CaKeys, place: CaPlace): Promise<Secret> {
   if (keys.passphrase !== undefined) await encryptPlain(keys)
@@ -64,7 +67,10 @@ function allKeys({ folder, places }: CaKeys): { place: CaPlace; key: Secret }[] 
   })
 }
 
-/** The passphrase, tested with a key that is already encrypted: with two passphrases in one store, one of the CAs could not be opened. */
+/**
+ * Returns the passphrase after testing it with a key that is already encrypted. If a store had two passphrases, one of
+ * its CAs could not be opened.
+ */
 async function provenPassphrase(keys: CaKeys): Promise<Secret | undefined> {
   const encrypted = allKeys(keys).find(({ key }) => isEncrypted(key))
   if (encrypted === undefined) return keys.passphrase && nonEmpty(await keys.passphrase('make'))

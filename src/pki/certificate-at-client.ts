@@ -6,14 +6,14 @@ import { newestOf } from './client-files.ts'
 import type { PkiStore, StoredLeaf } from './store.ts'
 
 /**
- * Returns the certificate that a client without `deliver` is taken to have. After a renewal in `pki/`, this is the previous one, until the
- * user exports the new one or revokes the previous one.
+ * Returns the certificate that a client without `deliver` is taken to have. After a renewal in `pki/`, this is the
+ * previous one, until the user exports the new one or revokes the previous one.
  */
 export function certificateAtClient(store: PkiStore, name: string): StoredLeaf | undefined {
   return kept(store, name) ?? newestOf(store, name)
 }
 
-/** Records that the client still has `previous`, unless it has an even older certificate. Returns the one that it has. */
+/** Records that the client still has `previous`, unless it has an even older certificate. Returns the one it has. */
 export function keepHandedOut(store: PkiStore, previous: StoredLeaf): StoredLeaf {
   const older = kept(store, previous.name)
   if (older !== undefined) return older

@@ -116,7 +116,10 @@ const usageNames: Record<string, string> = {
 }
 const pemCertificate = /-----BEGIN (?:X509 )?CERTIFICATE-----[^-]+-----END (?:X509 )?CERTIFICATE-----/g
 
-/** A run meets each certificate many times: in `pki/`, and in every reading of a host. OpenSSL needs half a millisecond for each. */
+/**
+ * Caches parsed certificates. A run reads each one many times, in `pki/` and in every reading of a host, and OpenSSL
+ * needs half a millisecond each time.
+ */
 const parsed = new Map<string, X509Certificate>()
 const mostParsed = 200
 

@@ -9,13 +9,14 @@ import { type Files } from './publish.ts'
 import type { Authority, IssuedLeaf } from './state.ts'
 
 /**
- * The layout of `pki/`: every change publishes one directory, named by its revision, with `cluster.json` and all new files.
+ * The layout of `pki/`: every change publishes one directory, named by its revision, with `cluster.json` and all new
+ * files.
  *
  *     pki/prod/1/cluster.json  ca.crt  ca.key  crl.der
  *     pki/prod/2/cluster.json  server/node1.crt  server/node1.key  …
  *
- * The private keys of members stay here too. So a rerun can check the key on a host and install it again without a new certificate. Each
- * key is copied only to the hosts that need it. The CA key never leaves this directory.
+ * The private keys of members stay here too. So a rerun can check the key on a host and install it again without a new
+ * certificate. Each key is copied only to the hosts that need it. The CA key never leaves this directory.
  */
 export const stateFile = 'cluster.json'
 export const crlFile = 'crl.der'
@@ -24,7 +25,7 @@ export function clusterFolder(root: string, cluster: string): string {
   return join(resolve(root), fileName(cluster))
 }
 
-/** Where the files of a CA are. One that signs only some kinds has a directory within its revision, such as `peer-ca`. */
+/** Locates a CA's files. A CA that signs only some kinds has a directory within its revision, such as `peer-ca`. */
 export type CaPlace = Pick<Authority, 'revision' | 'kinds'>
 
 export function caFiles({ certificate, key, kinds, chain }: StorableCa): Files {

@@ -24,9 +24,12 @@ export interface LeafRequest extends Sans, IssueTimes {
 
 export interface IssueTimes {
   notBefore: Date
-  /** The certificate expires `days` after this time. Absent: after `notBefore`, which may be earlier because of a slow clock. */
+  /** The certificate expires `days` after this time. The default is `notBefore`, which a slow clock may set earlier. */
   daysFrom?: Date
-  /** How far the slowest host is behind the controller. A signer chooses the dates itself, so the run may have to wait that long. */
+  /**
+   * How far the slowest host's clock is behind the controller's. A signer chooses the dates itself, so the run may have
+   * to wait that long.
+   */
   lagMs?: number
 }
 
@@ -56,7 +59,7 @@ export async function makeLeaf(ca: KeyPair, request: LeafRequest): Promise<Leaf>
   return { certificate, key: keyPem(key), clamped }
 }
 
-/** Throws if members would reject the certificate, so that it is never written. The flaws of its CA were judged at the import. */
+/** Throws before a certificate is written if members would reject it. The import has already judged its CA's flaws. */
 function refuseRejected(leaf: Certificate, ca: Certificate): void {
   const rejections = untolerated(rejectionsOf(leaf, [ca]), () => true)
   if (rejections.length === 0) return
@@ -68,8 +71,8 @@ function refuseRejected(leaf: Certificate, ca: Certificate): void {
 }
 
 /**
- * A server certificate needs clientAuth too, because etcd's JSON gateway uses it to connect to its own server (etcd issue 9785). A peer
- * certificate serves both directions of every peer connection.
+ * A server certificate needs clientAuth too, because etcd's JSON gateway uses it to connect to its own server (etcd
+ * issue 9785). A peer certificate serves both directions of every peer connection.
  */
 export function usagesOf(kind: LeafKind): string[] {
   return kind === 'client' ? ['clientAuth'] : ['serverAuth', 'clientAuth']
@@ -100,8 +103,8 @@ async function extensionsOf(
     ...request.dnsNames.map((value) => ({ type: 'dns' as const, value })),
     ...request.ipAddresses.map((value) => ({ type: 'ip' as const, value })),
   ]
-  // Client certificates need no host name. But under a CA with name constraints, older releases of etcd reject certificates without any
-  // alternative name.
+  // Client certificates need no host name. But under a CA with name constraints, older releases of etcd reject
+  // certificates without any alternative name.
   const names =
     hosts.length === 0 && hasNameConstraints(ca.certificate)
       ? [{ type: 'dn' as const, value: subject.toString() }]

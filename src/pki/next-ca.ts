@@ -13,7 +13,7 @@ import type { Authority } from './state.ts'
 import type { Signer } from '../inventory/model.ts'
 import { signerCas } from './signer/issuing-ca.ts'
 
-/** The next CA of a rotation: a new or an imported one. The other properties describe the CAs that the rotation creates. */
+/** The next CA of a rotation is new or imported. The other properties describe the CAs that the rotation creates. */
 export type NextCa = ({ from: 'new' } & OwnCa) | ({ from: 'imported' } & Partial<OwnCa>)
 
 type OwnCa = Omit<CaRequest, 'cluster' | 'generation'>
@@ -43,8 +43,9 @@ export async function beginRotation(
 }
 
 /**
- * Stores a CA of another tool until a rotation uses it. A CA that is already in the store is not added again, but becomes the target. The new
- * certificate of a renewed CA replaces the old one, and all certificates that it has signed stay valid.
+ * Stores a CA of another tool until a rotation uses it. A CA that is already in the store is not added again, but
+ * becomes the target. The new certificate of a renewed CA replaces the old one, and all certificates that it has signed
+ * stay valid.
  */
 export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): Promise<Changed<number>> {
   // With its key, the CA of a previous signer is a new generation.

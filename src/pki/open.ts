@@ -35,7 +35,7 @@ import {
 import { PkiStore, type CrlTimes } from './store.ts'
 import { isSignerOf, signerCas } from './signer/issuing-ca.ts'
 
-/** Opens the store of a cluster, or returns undefined if there is none. Refuses a directory that other users can access. */
+/** Opens a cluster's store, or returns undefined if it has none. Refuses a directory that other users can access. */
 export async function openPki(
   dir: string,
   cluster: string,
@@ -122,7 +122,7 @@ function authorityOf({ kinds, isSigner }: Pick<Authority, 'kinds' | 'isSigner'>,
   return { generation, revision: generation, ...(kinds && { kinds }), ...(isSigner && { isSigner }) }
 }
 
-/** A cluster that another tool has set up: its CAs, with their keys unless those are lost, and the certificates that its members use. */
+/** The CAs of a cluster that another tool has set up, with their keys unless lost, and its members' certificates. */
 export interface AdoptedPki {
   /** The main CA is the first. */
   cas: readonly StorableCa[]
@@ -132,8 +132,8 @@ export interface AdoptedPki {
 }
 
 /**
- * Creates the store of an adopted cluster. If the key of a CA is lost, the store begins in the middle of a CA rotation: members trust both
- * generations from their conversion on, and `rotate-certs --ca` continues from there.
+ * Creates the store of an adopted cluster. If the key of a CA is lost, the store begins in the middle of a CA rotation:
+ * members trust both generations from their conversion on, and `rotate-certs --ca` continues from there.
  */
 export async function createAdoptedPki(
   dir: string,
@@ -199,7 +199,7 @@ export async function createAdoptedPki(
 
 type AdoptedCa = StorableCa & Pick<Authority, 'isSigner'>
 
-/** If the main CA of the members is the inventory's signer, it keeps signing, and a new CA of our own signs the revocation list. */
+/** If the members' main CA is the inventory's signer, it keeps signing; a new CA of ours signs the revocation list. */
 async function withSigner(
   found: readonly StorableCa[],
   signer: Signer | undefined,

@@ -9,8 +9,9 @@ import { Secret } from '../base/secret.ts'
 export type Files = Record<string, string | Uint8Array | Secret>
 
 /**
- * Creates a directory with all its files, or nothing. It is written under a temporary name, synced and renamed, so a crash leaves either
- * the old state or the new one. Returns `taken` if another process was first: an existing directory is never replaced.
+ * Creates a directory with all its files, or nothing. It is written under a temporary name, synced and renamed, so a
+ * crash leaves either the old state or the new one. Returns `taken` if another process was first: an existing directory
+ * is never replaced.
  */
 export async function publish(parent: string, name: string, files: Files): Promise<'published' | 'taken'> {
   const temporary = join(parent, `${prefix}${randomBytes(6).toString('hex')}`)

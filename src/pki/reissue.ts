@@ -35,12 +35,18 @@ export function daysLeft(certificate: Certificate, now: Date): number {
 /** A warning appears this many days before a certificate expires, which leaves time to renew it. */
 const dueDays = 30
 
-/** `byLifetime`: a short-lived certificate gets its warning only in its last quarter, when `maintain` should have renewed it. */
+/**
+ * With `byLifetime`, a short-lived certificate is due only in the last quarter of its life, by which time `maintain`
+ * should have renewed it.
+ */
 export function isDue(certificate: Certificate, now: Date, byLifetime = false): boolean {
   return daysLeft(certificate, now) < dueDays && (!byLifetime || msLeft(certificate, now) < lifetimeMs(certificate) / 4)
 }
 
-/** A person's ticket may take weeks, so its request is due 60 days before the certificate expires, or in the last third of a short life. */
+/**
+ * A person may take weeks to sign a request. So it is due 60 days before the certificate expires, but not before the
+ * last third of its life.
+ */
 export function isRequestDue(certificate: Certificate, now: Date): boolean {
   return daysLeft(certificate, now) < 60 && isInLastThird(certificate, now)
 }

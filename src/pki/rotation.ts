@@ -36,7 +36,7 @@ export function importedTarget({ importedTarget: target, ca }: State): number | 
   return target !== undefined && ca.trusted.includes(target) ? undefined : target
 }
 
-/** An imported CA stays the target until it is the only one that hosts trust, also after a rotation that was cancelled. */
+/** An imported CA stays the target until the hosts trust no other CA, even after a rotation was cancelled. */
 function withoutReachedTarget({ importedTarget: target, ...state }: State): State {
   const isDone = target === undefined || (state.ca.trusted.length === 1 && state.ca.trusted.includes(target))
   return isDone ? state : { ...state, importedTarget: target }

@@ -8,7 +8,7 @@ export interface Sans {
   ipAddresses: string[]
 }
 
-/** Separates a mixed list into DNS names and IP addresses, in canonical form and without duplicates. Keeps their order. */
+/** Splits a mixed list into canonical DNS names and IP addresses, in the same order and without duplicates. */
 export function sansOf(names: Iterable<string>): Sans {
   const dnsNames = new Set<string>()
   const ipAddresses = new Set<string>()

@@ -13,7 +13,8 @@ export interface State {
   /** Increases by one with every change. Hosts record it, so that an older copy of `pki/` is recognised. */
   revision: number
   /**
-   * Generations: the CA that signs certificates, and the CAs that hosts must trust. During a CA rotation there are two, the next one last.
+   * Generations: the CA that signs certificates, and the CAs that hosts must trust. During a CA rotation there are two,
+   * the next one last.
    */
   ca: { issues: number; trusted: number[] }
   /** Every CA of this cluster, also old ones and an imported one that is not used yet. */
@@ -46,7 +47,10 @@ export interface Left {
   since: string
 }
 
-/** `issued`: peer certificates get the reserved common name. `required`: all members have such a certificate, and must admit no other. */
+/**
+ * At the stage `issued`, peer certificates get the reserved common name. At `required`, all members have such a
+ * certificate, and must admit no other.
+ */
 export type PeerNameStage = 'issued' | 'required'
 
 /** Each generation has one main CA, and may have further ones for some kinds of certificates. */
@@ -60,7 +64,10 @@ export interface Authority {
   imported?: true
   /** Its key was lost before the cluster was adopted, so it signs nothing any more. */
   hasNoKey?: true
-  /** It keeps its key, and signs requests: see `tls.signer`. The main CA of its generation signs the revocation list. */
+  /**
+   * This CA is that of `tls.signer`: it signs requests and does not share its key. The main CA of its generation signs
+   * the revocation list.
+   */
   isSigner?: true
 }
 
@@ -97,11 +104,11 @@ export interface Formed {
 /** A member as the inventory had it, so that its host can be found after the inventory has changed. */
 export interface RecordedMember extends Node {
   /**
-   * Its address comes from a certificate that all members share. It may belong to another machine, so commands show it, but never connect
-   * to it.
+   * Its address comes from a certificate that all members share. It may belong to another machine, so commands show it,
+   * but never connect to it.
    */
   guessed?: true
-  /** `recover` has formed a new cluster without this member. If its host returns with the old data, that is an error. */
+  /** `recover` has formed a new cluster without this member. It is an error if its host returns with the old data. */
   gone?: true
 }
 
@@ -147,7 +154,7 @@ export function withFormed(state: State, formed: Formed): State | undefined {
   return { ...state, formed }
 }
 
-/** Records that the cluster has ended. Returns undefined if there is no formed cluster. `running`: the members that may still run. */
+/** Records that the cluster has ended, or returns undefined if none is formed. The `running` members may still run. */
 export function withClosed(
   state: State,
   closedAt: string,
@@ -167,7 +174,7 @@ export function withAbandoned(state: State, abandoned: State['closed'][number]):
   return { ...state, closed: [...state.closed, abandoned] }
 }
 
-/** Records the members of the formed cluster, and removes them from the ended ones. Returns undefined if nothing changes. */
+/** Records the formed cluster's members, and drops them from ended clusters. Returns undefined if nothing changes. */
 export function withMembers(state: State, members: readonly RecordedMember[]): State | undefined {
   const { formed } = state
   if (formed === undefined) return undefined

@@ -51,8 +51,9 @@ export interface CrlTimes {
 }
 
 /**
- * The certificates of one cluster, and other facts to keep about it. Reads come from memory. Each change first publishes a new revision,
- * and two processes cannot publish the same one. So no lock is needed, and no process can lose the changes of another.
+ * The certificates of one cluster, and other facts to keep about it. Reads come from memory. Each change first
+ * publishes a new revision, and two processes cannot publish the same one. So no lock is needed, and no process can
+ * lose the changes of another.
  */
 export class PkiStore {
   readonly folder: string
@@ -87,7 +88,7 @@ export class PkiStore {
     return this.#contents.state.ca.trusted
   }
 
-  /** The next CA of a rotation, whichever of the two signs certificates now. Undefined if no rotation is in progress. */
+  /** The CA to which a rotation leads, regardless of which CA signs now. It is undefined outside a rotation. */
   get next(): number | undefined {
     return nextGeneration(this.#contents.state)
   }
@@ -174,7 +175,10 @@ export class PkiStore {
     return this.issued.some(({ ca }) => ca === this.generation)
   }
 
-  /** The flaws of its CAs and certificates that the members accept now, although other releases of etcd or some clients reject them. */
+  /**
+   * The flaws of the store's CAs and certificates that the members accept now, although other releases of etcd or some
+   * clients reject them.
+   */
   get flaws(): Rejection[] {
     return flawsInUse(this.#contents)
   }
@@ -192,8 +196,8 @@ export class PkiStore {
   }
 
   /**
-   * The CAs whose certificates of each kind are trusted: clients need those of `server`. During a CA rotation, these are the present and
-   * the next one.
+   * The CAs whose certificates of each kind are trusted: clients need those of `server`. During a CA rotation, these
+   * are the present and the next one.
    */
   trust(): Record<LeafKind, Certificate[]> {
     const of = (kind: LeafKind): Certificate[] => {
@@ -224,7 +228,7 @@ export class PkiStore {
     return this.#contents.leaves.get(leafKey({ ca, kind, name }))
   }
 
-  /** Whether this store issued the certificate. An unknown certificate of our CA comes from a newer copy of the store. */
+  /** Returns true if this store issued the certificate. An unknown one of our CA is from a newer copy of the store. */
   knows(serial: string): boolean {
     return this.#contents.state.leaves.some((leaf) => leaf.serial === canonicalSerial(serial))
   }
@@ -264,7 +268,7 @@ export class PkiStore {
       )
   }
 
-  /** Issues all requested certificates or none, with the key of the CA or through its signer. Older ones stay in the store. */
+  /** Issues all requested certificates or none, with the CA's key or through its signer. Older ones stay stored. */
   async issue(
     requests: readonly (LeafRequest & { name: string })[],
     ca = this.generation,
@@ -317,8 +321,8 @@ export class PkiStore {
   }
 
   /**
-   * Starts a CA rotation: hosts must trust the next CA too, while the present one still signs certificates. Returns the generation of the
-   * next CA, also if a rotation is already in progress.
+   * Starts a CA rotation: hosts must trust the next CA too, while the present one still signs certificates. Returns the
+   * generation of the next CA, also if a rotation is already in progress.
    */
   async beginCa(request: NextCa): Promise<number> {
     return this.#change((contents) => beginRotation(contents, request, this.#keys(), this.signing.signer))
@@ -388,7 +392,8 @@ export class PkiStore {
   }
 
   /**
-   * Records the end of the cluster after `down`. The CA stays, and a new bootstrap is allowed. `running`: the members that may still run.
+   * Records the end of the cluster after `down`. The CA stays, and a new bootstrap is allowed. `running`: the members
+   * that may still run.
    */
   async close(closedAt: Date, running?: readonly RecordedMember[]): Promise<void> {
     await this.#changeState((state) => withClosed(state, closedAt.toISOString(), running))
@@ -433,7 +438,10 @@ export class PkiStore {
     return { folder: this.folder, places: this.authorities, passphrase: this.#passphrase }
   }
 
-  /** Signed by the CA that signs certificates, or by the next one if its key is lost: etcd checks only the serials. The revision is the number of the CRL. */
+  /**
+   * Signs the revocation list with the issuing CA, or with the next CA if the issuing one's key is lost. Either works,
+   * as etcd checks only the serials. The store's revision is the number of the list.
+   */
   async #signedCrl(contents: Contents, state: State, times: CrlTimes): Promise<Omit<Changed<never>, 'result'>> {
     const number = state.revision + 1
     const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))

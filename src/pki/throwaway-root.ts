@@ -3,7 +3,10 @@ import { makeCa } from './ca.ts'
 import { makeLeaf } from './leaf.ts'
 import type { Secret } from '../base/secret.ts'
 
-/** In PEM. The certificate serves an etcd on 127.0.0.1, and logs in to it as root, the user that etcd's authentication always has. */
+/**
+ * All values are PEM. The certificate serves an etcd on 127.0.0.1, and also logs in to it as root, a user that always
+ * exists if authentication is on.
+ */
 export interface ThrowawayRoot {
   ca: string
   certificate: string

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path'
 import { DeployError } from '../base/errors.ts'
 
 /**
- * Refuses a directory that a command would write to only after it has changed hosts. Writes a file, because permissions show neither a full
- * disk nor a read-only mount. For a missing directory, the nearest existing parent counts.
+ * Refuses a directory that a command would write to only after it has changed hosts. Writes a file, because permissions
+ * show neither a full disk nor a read-only mount. For a missing directory, the nearest existing parent counts.
  */
 export function refuseUnwritable(folder: string, contents: string): void {
   const existing = nearestExisting(folder)

@@ -24,9 +24,10 @@ import type { Formation, Remembered } from '../desired/formation.ts'
 type Recorded = Remembered & { members?: readonly RecordedMember[] }
 
 /**
- * etcd derives the cluster and member IDs from names, URLs and token. If two of three members were wiped and started as `new`, they would
- * form the same cluster again beside the third, and data would silently diverge. So each bootstrap has a random token, and every trace of
- * an earlier bootstrap counts: records in `pki/` and on hosts, data and certificates. With `on`, only the data of these nodes matters.
+ * etcd derives the cluster and member IDs from names, URLs and token. If two of three members were wiped and started as
+ * `new`, they would form the same cluster again beside the third, and data would silently diverge. So each bootstrap
+ * has a random token, and every trace of an earlier bootstrap counts: records in `pki/` and on hosts, data and
+ * certificates. With `on`, only the data of these nodes matters.
  */
 export function decideFormation(
   cluster: Cluster,
@@ -50,7 +51,8 @@ function formedBefore(
   joins: NodeName | undefined,
 ): { formation: Formation } | { refused: Problem[] } {
   const hosts = reachedHosts(changed)
-  // Without these checks, such data would look lost. Adding a member stops no other member, so deleted data does not matter then.
+  // Without these checks, such data would look lost. Adding a member stops no other member, so deleted data does not
+  // matter then.
   const inUse = [
     ...checkDataPaths(cluster, changed),
     ...(joins === undefined ? checkDeletedData(cluster, changed) : []),
@@ -141,7 +143,7 @@ function otherAccount({ paths, service }: HostCluster, name: NodeName, { user, g
   })
 }
 
-/** Without a record of a formed cluster, this is the first bootstrap, or an interrupted one, which resumes with its own token. */
+/** If no formed cluster is recorded, this is the first bootstrap, or an interrupted one, which keeps its token. */
 function bootstrapOrResume(
   cluster: Cluster,
   observed: ObservedState,

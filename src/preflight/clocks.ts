@@ -4,8 +4,8 @@ import type { ObservedState } from '../observe/state.ts'
 import { durationText, offsetsOf, type Offset } from '../observe/clock-offsets.ts'
 
 /**
- * Each clock was read within an interval, so two clocks certainly differ by the distance of their intervals. The warning is about the clock
- * that differs from most others.
+ * Each clock was read within an interval, so two clocks certainly differ by the distance of their intervals. The
+ * warning is about the clock that differs from most others.
  */
 export function clockProblems(observed: ObservedState): Problem[] {
   const clocks = offsetsOf(observed)
@@ -30,7 +30,8 @@ export function clockProblems(observed: ObservedState): Problem[] {
 }
 
 /**
- * Checks the controller if the hosts agree. A few minutes do no harm, as certificates are valid from five minutes before they are issued.
+ * Checks the controller if the hosts agree. A few minutes do no harm, as certificates are valid from five minutes
+ * before they are issued.
  */
 function controllerProblems(hosts: readonly Offset[]): Problem[] {
   const [behind, ahead] = [Math.min(...hosts.map(({ least }) => least)), -Math.max(...hosts.map(({ most }) => most))]

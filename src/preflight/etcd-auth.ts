@@ -7,8 +7,8 @@ import { lacksLogin } from '../observe/login.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../observe/state.ts'
 
 /**
- * With etcd's auth on, every request needs a user. etcd-deploy is the user root, by the CN of its client certificate or by
- * `auth.root.password`. One host reports the problem, but it applies to the whole cluster.
+ * With etcd's auth on, every request needs a user. etcd-deploy is the user root, by the CN of its client certificate or
+ * by `auth.root.password`. One host reports the problem, but it applies to the whole cluster.
  */
 export function authProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const found = reachedHosts(observed).find(([, on]) => lacksLogin(on) || needsUndeclared(cluster, on))
@@ -26,8 +26,9 @@ export function refuseWithoutLogin(cluster: Cluster, observed: ObservedState): v
 }
 
 /**
- * The inventory has no login, although the member needs one. The host may still keep a password, but its timers would lose it. Without
- * quorum, such a member answers and has no alarm, but rejects all reads (since 3.5.30 and 3.6.11, also requests for its status).
+ * The inventory has no login, although the member needs one. The host may still keep a password, but its timers would
+ * lose it. Without quorum, such a member answers and has no alarm, but rejects all reads (since 3.5.30 and 3.6.11, also
+ * requests for its status).
  */
 function needsUndeclared(cluster: Cluster, { etcd }: ReachedHost): boolean {
   if (logsInByCertificate(cluster) || cluster.auth?.root !== undefined || etcd === undefined) return false

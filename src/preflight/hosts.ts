@@ -72,7 +72,8 @@ function hostProblems(
 ): Problem[] {
   const traces = checkForeignTraces(cluster, node.name, on)
   const foreign = traces.length > 0 ? traces : checkOtherEtcd(cluster, node, on)
-  // The ports and paths may belong to the other cluster, so the checks below would advise to stop its programs or move its files.
+  // The ports and paths may belong to the other cluster, so the checks below would advise to stop its programs or move
+  // its files.
   if (foreign.length > 0) return [...systemProblems(node, on), ...foreign]
   return [
     ...systemProblems(node, on),
@@ -87,7 +88,10 @@ function hostProblems(
   ]
 }
 
-/** `up` follows an edit of `paths.config`, but leaves the private keys in the previous directory. Afterwards no file names that directory. */
+/**
+ * `up` applies a change of `paths.config`, but leaves the private keys in the previous directory. The warning must come
+ * now, because afterwards no file names that directory.
+ */
 function formerConfigProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const found = reachedHosts(observed).flatMap(([host, on]) => {
     const config = formerConfigOf(cluster, on)

@@ -9,8 +9,8 @@ import { reachedHosts, type ObservedState } from '../observe/state.ts'
 import { recoverAdvice } from './quorum/lost.ts'
 
 /**
- * Whether a host may be lost: nothing answers at its SSH address, and no other member is connected to its member. A host that only refuses
- * the login still has its member and data, so advice to remove them would do harm.
+ * Whether a host may be lost: nothing answers at its SSH address, and no other member is connected to its member. A
+ * host that only refuses the login still has its member and data, so advice to remove them would do harm.
  */
 export function mayBeLost(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
   const found = observed.hosts.get(name)
@@ -18,7 +18,7 @@ export function mayBeLost(cluster: Cluster, name: NodeName, observed: ObservedSt
   return isSilent && !hasPeerConnection(observed, memberOfNode(cluster, name, observed)?.peerUrls ?? [])
 }
 
-/** Advice for a formed cluster with a host that cannot be read. If no host answers, their addresses have probably changed. */
+/** Returns advice for a formed cluster with an unreadable host. If no host answers, the addresses probably changed. */
 export function waysWithout(cluster: Cluster, name: NodeName, observed: ObservedState): string[] {
   if (!mayBeLost(cluster, name, observed)) return []
   const lost = lostHosts(cluster, observed)
@@ -33,7 +33,10 @@ export function waysWithout(cluster: Cluster, name: NodeName, observed: Observed
   ]
 }
 
-/** For `status`, which otherwise lists only the single hosts. `voters`: the names of the members, if they differ from the nodes. */
+/**
+ * Warns of a lost quorum in `status`, which would otherwise list only the individual hosts. `voters` names the members,
+ * if they differ from the nodes.
+ */
 export function lostQuorumProblems(cluster: Cluster, observed: ObservedState, voters?: readonly NodeName[]): Problem[] {
   const lost = lostHosts(cluster, observed)
   const isFormed = learnersLeft(observed) > 0 || reachedHosts(observed).some(([, { formed }]) => formed !== undefined)

@@ -142,7 +142,7 @@ function waysToOpen(there: Node, on: ReachedHost): string[] {
   return [`${port} (firewall, security group)`]
 }
 
-/** Ports and processes are read one after the other. So a member that systemd restarts repeatedly may show its ports, but no process. */
+/** A member that systemd keeps restarting may show ports but no process, as these are read one after the other. */
 function restartsRepeatedly({ unit, holders }: ReachedHost): boolean {
   return unit.active === 'activating' && !/\(\("(?!etcd")/.test(holders)
 }

@@ -4,8 +4,8 @@ import type { HostCluster, Node } from '../inventory/model.ts'
 import type { ReachedHost } from '../observe/state.ts'
 
 /**
- * Debian's package of etcd uses the same unit and data directory. Its scripts do not ask: an upgrade restarts `etcd.service`, and a purge
- * deletes /var/lib/etcd and the user etcd, even long after the package was removed.
+ * Debian's package of etcd uses the same unit and data directory. Its scripts do not ask: an upgrade restarts
+ * `etcd.service`, and a purge deletes /var/lib/etcd and the user etcd, even long after the package was removed.
  */
 export function packageProblems(cluster: HostCluster, { name }: Node, on: ReachedHost): Problem[] {
   const { paths, service } = cluster

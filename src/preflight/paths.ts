@@ -73,8 +73,8 @@ function noDirectory({ paths }: HostCluster, name: NodeName, on: ReachedHost): P
 }
 
 /**
- * The advice is a copy and no mount: `member replace` renames `member`, so a mount inside it would put the old log over the new one at the
- * next boot.
+ * The advice is a copy and no mount: `member replace` renames `member`, so a mount inside it would put the old log over
+ * the new one at the next boot.
  */
 function linkInMember({ paths, service }: HostCluster, name: NodeName, on: ReachedHost): Problem[] {
   return ['snap', 'wal'].flatMap((part) => {
@@ -94,7 +94,10 @@ function linkInMember({ paths, service }: HostCluster, name: NodeName, on: Reach
   })
 }
 
-/** etcd uses only `member`: hidden files, such as those of a home directory or a snapshot, and the data of a package do not disturb it. */
+/**
+ * etcd uses only the subdirectory `member`. It is therefore not disturbed by the data of a package, or by hidden files,
+ * such as those of a home directory or a snapshot.
+ */
 function foreignData(cluster: HostCluster, name: NodeName, on: ReachedHost): Problem[] {
   const { paths } = cluster
   const isOfPackage = (entry: string): boolean => entry === 'default' && (on.packages ?? []).length > 0
@@ -119,8 +122,9 @@ function foreignData(cluster: HostCluster, name: NodeName, on: ReachedHost): Pro
 }
 
 /**
- * The command that mounts the target of a symbolic link in place of the link. etcd may run meanwhile: it keeps its files open. `member`
- * itself must not be a mount point, because `down` and `member replace` rename it, so its parent directory becomes one.
+ * The command that mounts the target of a symbolic link in place of the link. etcd may run meanwhile: it keeps its
+ * files open. `member` itself must not be a mount point, because `down` and `member replace` rename it, so its parent
+ * directory becomes one.
  */
 export function mountInsteadOfLink(path: string, data: string): string {
   const find = `t=$(cd ${path} && pwd -P)`

@@ -8,8 +8,8 @@ import { reached, reachedHosts, type ObservedState } from '../observe/state.ts'
 import { isStopped, neededBytes, quotaNow } from '../observe/data/stored-database.ts'
 
 /**
- * Members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops the writes of the whole
- * cluster, and it counts as healthy, so that a rolling restart would give the quota to all members.
+ * Members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops the
+ * writes of the whole cluster, and it counts as healthy, so that a rolling restart would give the quota to all members.
  */
 export function quotaProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const sizes = reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.dbSizeBytes ?? [])
@@ -22,7 +22,8 @@ export function quotaProblems(cluster: Cluster, observed: ObservedState): Proble
     const size = on.etcd?.status?.dbSizeBytes ?? Math.max(0, ...sizes)
     const verdict = size >= desired ? 'too small' : size >= nearlyFull * desired ? 'nearly full' : 'enough'
     if (verdict === 'enough') return []
-    // If the present quota is no larger, this run makes nothing worse, and repairs, such as a new member, must stay possible.
+    // If the present quota is no larger, this run makes nothing worse, and repairs, such as a new member, must stay
+    // possible.
     const isNew = verdict === 'too small' && desired < (quotaNow(cluster, on) ?? Math.min(...quotas))
     return [{ name: node.name, verdict, isNew, size, desired, isSet: isQuotaSet(node) }]
   })
@@ -44,7 +45,10 @@ export function quotaProblems(cluster: Cluster, observed: ObservedState): Proble
   })
 }
 
-/** Stopped members that have missed a larger quota. They would stop the writes of the whole cluster if they started with their files. */
+/**
+ * Finds stopped members that have missed an increase of the quota. If they started with their current files, the whole
+ * cluster would reject writes.
+ */
 export function writtenQuotaProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const needed = neededBytes(observed)
   if (needed === undefined || activeAlarms(observed).length > 0) return []

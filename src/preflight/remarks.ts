@@ -10,8 +10,8 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/s
 import { v2Warnings } from '../observe/data/v2-keys.ts'
 
 /**
- * Facts about hosts and running members that `plan` and `status` report although `up` would change nothing. `after`: the predicted state
- * after the planned changes.
+ * Facts about hosts and running members that `plan` and `status` report although `up` would change nothing. `after`:
+ * the predicted state after the planned changes.
  */
 export function memberRemarks(cluster: Cluster, observed: ObservedState, after = observed): Problem[] {
   const hosts = reachedHosts(after)

@@ -8,7 +8,8 @@ import { addedLines } from '../observe/foreign/service-environment.ts'
 import type { ReachedHost } from '../observe/state.ts'
 
 /**
- * Settings that etcd accepts, but that do not fit the unit of this host. The inventory alone does not show that: the host may have drop-ins.
+ * Settings that etcd accepts, but that do not fit the unit of this host. The inventory alone does not show that: the
+ * host may have drop-ins.
  */
 export function settingsFitProblems(cluster: Cluster, node: Node, on: ReachedHost): Problem[] {
   return [...hiddenKeys(cluster, node, on), ...hiddenLogs(cluster, node, on)]

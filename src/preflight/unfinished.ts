@@ -43,8 +43,8 @@ export async function recordedOperation(
 }
 
 /**
- * While an operation is unfinished, no other command may change the cluster: their changes would be mixed or undone. `own`: the operations
- * that this run may resume.
+ * While an operation is unfinished, no other command may change the cluster: their changes would be mixed or undone.
+ * `own`: the operations that this run may resume.
  */
 export function checkUnfinished(
   unfinished: OperationRecord | undefined,
@@ -107,7 +107,7 @@ function awayIn(observed: ObservedState | undefined): NodeName[] {
   return [...(observed?.hosts ?? [])].flatMap(([name, on]) => (on.kind === 'unreachable' ? [name] : []))
 }
 
-/** The command that cancels an unfinished operation. Returns undefined if there is none, or if the operation is already being cancelled. */
+/** Returns the command that cancels the operation, or undefined if it has none or is already being cancelled. */
 export function abortLine({ name, finish }: Pick<OperationRecord, 'name' | 'finish'>): string | undefined {
   const args = storedSuggestion(finish)
   if (traitsOf({ name }).insteadOfAbort !== undefined || finish === '' || args.includes('--abort')) return undefined

@@ -4,8 +4,8 @@ import type { Node } from '../inventory/model.ts'
 import type { ObservedState } from '../observe/state.ts'
 
 /**
- * While the cluster is `forming`, a missing host is a refusal instead of a failure, because a bootstrap needs all members. `also`: more
- * advice, added only if the host does not answer at all, not if its key or login is wrong.
+ * While the cluster is `forming`, a missing host is a refusal instead of a failure, because a bootstrap needs all
+ * members. `also`: more advice, added only if the host does not answer at all, not if its key or login is wrong.
  */
 export function unreachableProblems(
   { name, ssh }: Node,

@@ -9,8 +9,8 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../observe/s
 import { writtenQuotaProblems } from './quota.ts'
 
 /**
- * `restart` and `start` write no files, so etcd would read changes that were made by hand. `up` needs no such check: it writes the files
- * again before it restarts a member.
+ * `restart` and `start` write no files, so etcd would read changes that were made by hand. `up` needs no such check: it
+ * writes the files again before it restarts a member.
  */
 export function writtenProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const at = layoutOf(cluster)

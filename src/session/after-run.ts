@@ -4,8 +4,8 @@ import type { CommonOptions } from './options.ts'
 import type { Session } from './session.ts'
 
 /**
- * Brings machines outside the cluster up to date with `pki/`, after the members. It needs no lock, and its failure leaves the members as
- * they are.
+ * Brings machines outside the cluster up to date with `pki/`, after the members. It needs no lock, and its failure
+ * leaves the members as they are.
  */
 export interface AfterRun {
   /** Refuses a command before it changes the members, if `apply` would be refused afterwards. */

@@ -14,7 +14,7 @@ type Described = Pick<Cluster, (typeof keys)[number]>
 
 const fileName = 'applied.json'
 
-/** `applied.json` in `pki/`, so that it reaches other controllers together with the certificates that were issued for it. */
+/** `applied.json` is in `pki/`, so that it reaches other controllers together with the certificates issued for it. */
 interface AppliedFile {
   v: 1
   clusterId: string
@@ -37,8 +37,8 @@ export async function recordApplied(store: PkiStore, whole: Cluster): Promise<vo
 }
 
 /**
- * Returns the cluster as it was applied last, with the logins and secrets of the local inventory. Without a record, as after an earlier
- * release, it is the local one without new nodes.
+ * Returns the cluster as it was applied last, with the logins and secrets of the local inventory. Without a record, as
+ * after an earlier release, it is the local one without new nodes.
  */
 export async function appliedCluster(
   local: Cluster,
@@ -61,7 +61,10 @@ export function describeSame(one: Described, other: Described): boolean {
   return isSame(described(one), described(other))
 }
 
-/** A run that was killed in `writeFiles` has left its temporary file, and the old record. So the next one comes here. */
+/**
+ * Removes the temporary file of a run that was killed in `writeFiles`. Such a run also leaves the old record, so the
+ * next run reaches this function.
+ */
 async function removeUnfinished({ folder }: PkiStore): Promise<void> {
   const names = (await readdir(folder)).filter((name) => name.startsWith(`.${fileName}.new-`))
   await Promise.all(names.map((name) => rm(join(folder, name), { force: true })))

@@ -13,7 +13,7 @@ export function notConfirmed(): DeployError {
   return refusedError({ code: 'not-confirmed', message: 'not confirmed; nothing was changed' })
 }
 
-/** Asks the user. If the answer is no, or if there is no terminal, throws the refusal, which explains more than the question. */
+/** Asks the user. On a no, or without a terminal, it throws `refusal`, which explains more than the question. */
 export async function confirmedOr(
   ask: Pick<AskPerson, 'confirm'>,
   { question, flag }: { question: string; flag: string },
@@ -45,7 +45,10 @@ export async function confirmQuorumImpact(
   }
 }
 
-/** The same before a restart of all members. If one is not healthy, the run may repair it first, so only the engine checks the quorum. */
+/**
+ * Calls `confirmQuorumImpact` before a restart of all members. If a member is not healthy, the run may repair it first,
+ * so only the engine checks the quorum.
+ */
 export async function confirmRestarts(
   session: Pick<Session, 'cluster' | 'ask'>,
   options: ChangeOptions,

@@ -16,7 +16,7 @@ export interface Connecting {
   signal: AbortSignal
   /** Earlier failed logins, for a command that reconnects. */
   attempts?: Attempts
-  /** Allows questions of the server, such as for a second factor. By default, they are allowed if there is a terminal. */
+  /** Allows the server to prompt, for example for a second factor. The default is true if there is a terminal. */
   isAttended?: boolean
   /** Hosts that the user has declared dead. The command does not wait long for them. */
   dead?: readonly NodeName[] | undefined
@@ -57,7 +57,10 @@ export async function connectToAll(
   })
 }
 
-/** The same for the hosts of members, which are lent the password of root if they ask for it. No other machine may get it. */
+/**
+ * Works like `connectToAll`, and lends root's password to the hosts of members if they ask for it. No other machine may
+ * get the password.
+ */
 export async function connectToMembers(
   cluster: Cluster,
   places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
@@ -70,7 +73,10 @@ export async function connectToMembers(
   return new Map([...connections, ...lendingPasswords({ ...connecting, cluster, connections: ofNodes })])
 }
 
-/** Connects to all hosts, but waits only for those that are not declared dead. The others appear in `connections` before `all` resolves. */
+/**
+ * Connects to all hosts, but waits only for those that are not declared dead. The dead hosts appear in `connections`
+ * before `all` resolves.
+ */
 export async function connectToLiving(
   cluster: Cluster,
   places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,

@@ -17,7 +17,10 @@ import type { LockLog } from '../host/host.ts'
 import type { Session } from './session.ts'
 import type { SharesState } from './sharing.ts'
 
-/** What one directory of `src/features` adds to the program. Every call loads all of these, so they import their code only when it is used. */
+/**
+ * Describes what one directory of `src/features` adds to the program. Every run of the program loads all of these
+ * declarations, so they import their code only when it is used.
+ */
 export interface Feature {
   /** Each function declares commands. Their actions pass the exit code to `end`. */
   commands: readonly ((root: Command, end: (code: number) => void) => void)[]
@@ -50,7 +53,10 @@ export interface RunRecorder extends LockLog {
 export interface OperationKind extends OperationTraits {
   /** The arguments that the record of a host may have, and the command that repeats them. */
   claim: ClaimRules
-  /** Called only if a record is found, which is rare. Without it, other commands neither run the stages nor cancel the operation. */
+  /**
+   * This function is called only if an operation record is found, which is rare. Without the function, other commands
+   * neither run the stages nor cancel the operation.
+   */
   load?(): Promise<RecordedOperation>
 }
 

@@ -11,8 +11,9 @@ import { layoutOf } from '../etcd/layout.ts'
 import { managedBy } from '../observe/foreign/ownership.ts'
 
 /**
- * Forgets members of ended clusters that are stopped now, so that later commands do not warn about them. Returns a problem for each member
- * that `recover` has left out: an error if it is back, otherwise a warning. `silent`: those that the command has just waited for.
+ * Forgets members of ended clusters that are stopped now, so that later commands do not warn about them. Returns a
+ * problem for each member that `recover` has left out: an error if it is back, otherwise a warning. `silent`: those
+ * that the command has just waited for.
  */
 export async function forgetStopped(
   session: Pick<Session, 'cluster' | 'state' | 'reveal' | 'signal'>,
@@ -44,8 +45,8 @@ export function reportGone(session: Session, problems: readonly Problem[]): void
 }
 
 /**
- * Forgets the member of an ended cluster on a host that no longer exists. The host is given by its address, as the current cluster may use
- * its name again. Returns false if no ended cluster had a member there.
+ * Forgets the member of an ended cluster on a host that no longer exists. The host is given by its address, as the
+ * current cluster may use its name again. Returns false if no ended cluster had a member there.
  */
 export async function forgetHost(
   { emit, ...session }: Pick<Session, 'cluster' | 'state' | 'emit' | 'reveal' | 'signal'>,
@@ -72,7 +73,7 @@ export async function forgetHost(
 
 type EndedState = 'stopped' | 'runs'
 
-/** Reads the hosts of members of ended clusters. Asks the user no questions for them, and waits only a few seconds for each host. */
+/** Reads the hosts of members of ended clusters. Never prompts the user, and waits only a few seconds per host. */
 export async function observeEnded<Member extends RecordedMember>(
   { cluster, reveal, signal }: Pick<Session, 'cluster' | 'reveal' | 'signal'>,
   members: readonly Member[],
@@ -110,7 +111,10 @@ const patienceMs = 3000
 
 const unitScript = shellFile(import.meta.url, './read-unit-state.sh')
 
-/** An enabled unit counts as running, as it starts at the next boot. If the unit belongs to another cluster now, the old member is gone. */
+/**
+ * An enabled unit counts as running, as it starts at the next boot. If the unit now belongs to another cluster, the old
+ * member counts as stopped.
+ */
 export function readState(
   cluster: string,
   stdout: string,

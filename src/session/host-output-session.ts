@@ -127,7 +127,7 @@ async function whileConnecting<T>(
   return work(attempt.signal, end).finally(end)
 }
 
-/** Prints warnings, and with `--verbose` also commands, but not with `--json`, where they would be mixed with the result. */
+/** Prints warnings. With `--verbose` it also prints commands, unless `--json` would mix them with the result. */
 async function eventPrinter({ json, verbose }: CommonOptions): Promise<Emit> {
   const { emit } = await openRenderer(json === true ? 'json' : 'plain', verbose)
   return (event) => {

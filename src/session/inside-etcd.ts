@@ -9,8 +9,8 @@ import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
 
 /**
- * A part of the inventory that etcd stores itself, such as users. It is the same for all members, so `up` applies it through one of them,
- * after its stages. No other command applies it.
+ * A part of the inventory that etcd stores itself, such as users. It is the same for all members, so `up` applies it
+ * through one of them, after its stages. No other command applies it.
  */
 export interface InsideEtcd {
   /** Returns what the members need for it. Every command calls this when it computes the desired state. */

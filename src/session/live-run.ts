@@ -10,8 +10,8 @@ export function isUnfinished(error: unknown): boolean {
 }
 
 /**
- * Returns the refusal that names another run which holds a lock now. An operation has its record while it runs, too, and must not be called
- * unfinished then: the user would cancel or resume it.
+ * Returns the refusal that names another run which holds a lock now. An operation has its record while it runs, too,
+ * and must not be called unfinished then: the user would cancel or resume it.
  */
 export async function liveRun({
   connections,

@@ -10,8 +10,8 @@ export interface LocalCluster {
 }
 
 /**
- * Every kind of session begins here. With shared state, the cluster may have the values that were applied last, instead of those
- * of an old file. A command that fetches nothing gives `emit`, for the warning about that.
+ * Every kind of session begins here. With shared state, the cluster may have the values that were applied last, instead
+ * of those of an old file. A command that fetches nothing gives `emit`, for the warning about that.
  */
 export async function clusterFor(
   written: Cluster,

@@ -10,11 +10,14 @@ import { fetchSharedState, Reopen } from './sharing.ts'
 export interface Reaching {
   /** Returns the cluster to work on, instead of that of the inventory. */
   adapt?: (local: LocalCluster) => Promise<Cluster>
-  /** Returns the hosts that the user has declared dead. The work begins without them, and must await `connected` before it decides anything. */
+  /**
+   * Returns the hosts that the user has declared dead. The command begins without them, and must await `connected`
+   * before it decides anything.
+   */
   dead?: (local: LocalCluster) => Promise<readonly NodeName[]>
   /**
-   * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It may include nodes
-   * that are no longer in the inventory.
+   * Returns all SSH addresses of nodes that may have other addresses than in the inventory, the preferred one first. It
+   * may include nodes that are no longer in the inventory.
    */
   reachAlso?: (local: LocalCluster) => Promise<ReadonlyMap<NodeName, readonly SshTarget[]>>
 }
@@ -37,8 +40,8 @@ export interface Opened extends LocalCluster {
 }
 
 /**
- * Every command reaches its hosts through this: it chooses the values to work with, connects, and calls `work`. If `work` then
- * fetches a state with other values, all of that happens again.
+ * Every command reaches its hosts through this: it chooses the values to work with, connects, and calls `work`. If
+ * `work` then fetches a state with other values, all of that happens again.
  */
 export async function openCluster<T>(
   written: Cluster,

@@ -62,7 +62,7 @@ export interface EventSessionOptions extends Reaching {
   isUnattended?: true
 }
 
-/** Connects to the hosts, reports what the command does as events, and ends with a summary. Returns the exit code and never throws. */
+/** Connects to the hosts, reports the command's events, and ends with a summary. It never throws. */
 export async function withSession(
   {
     command,

@@ -10,7 +10,10 @@ import type { Session } from './session.ts'
 export interface SharesState {
   /** Returns the cluster of the local file, or the applied one if the file is old and the command does not apply it. */
   workingCluster(written: Cluster, command: string | undefined, emit?: Emit): Promise<Cluster>
-  /** Fetches a newer state before `work`, and stores what that changes. `work` may be called again if it has only read the hosts. */
+  /**
+   * Fetches a newer state before `work`, and stores the changes that `work` makes. `work` may be called again if it has
+   * only read the hosts.
+   */
   around(session: Session, run: SharedRun, work: (session: Session) => Promise<ExitCode>): Promise<ExitCode>
   /** Only fetches a newer state. Its problems are warnings. */
   fetch(session: FetchingSession, command: string): Promise<void>
@@ -37,8 +40,8 @@ export type FetchingSession = Pick<Session, 'cluster' | 'state' | 'connections' 
 /** The shared state during one run. */
 export interface Sharing {
   /**
-   * Called before a run makes the hosts match the inventory: all of it, or only its certificates. Refuses if the state could not be stored,
-   * and asks before the run undoes the inventory of another administrator.
+   * Called before a run makes the hosts match the inventory: all of it, or only its certificates. Refuses if the state
+   * could not be stored, and asks before the run undoes the inventory of another administrator.
    */
   beforeApplying(part: 'all' | 'certificates'): Promise<void>
   /** If the command works with the applied values, edits those instead of the file, and returns their cluster. */

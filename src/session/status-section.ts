@@ -8,13 +8,13 @@ import type { Colors } from '../ui/colors.ts'
 import type { MachineContext } from './machines.ts'
 
 /**
- * The part of `status` about one subject. It has at most one of the two functions that read, and `evaluate` turns the result into its keys
- * of the JSON. Text, exit code and metrics come from these keys alone.
+ * The part of `status` about one subject. It has at most one of the two functions that read, and `evaluate` turns the
+ * result into its keys of the JSON. Text, exit code and metrics come from these keys alone.
  */
 export interface StatusSection<Json = object, Found = unknown> {
   /** Reads the hosts of the members, in parallel with the last requests of `status`. */
   read?(context: ObserveContext, pki: PkiStore | undefined, observed: ObservedState): Promise<Found>
-  /** Reads other machines, from the start of `status`. This needs logins, so `--watch` repeats it only once a minute. */
+  /** Reads other machines as soon as `status` starts. This needs logins, so `--watch` does it only once a minute. */
   readMachines?(context: MachineContext): Promise<Found>
   evaluate(facts: StatusFacts, found: Found | undefined): { json: Json; warnings?: StatusWarning[] }
   /** Returns true to make the exit code 4. */

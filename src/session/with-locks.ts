@@ -1,7 +1,7 @@
 import { takeLocks } from '../engine/locks.ts'
 import { contextOf, type Session } from './session.ts'
 
-/** Holds the locks of all hosts for work that has no stages. The signal of the session that `work` gets also aborts if a lock is lost. */
+/** Holds the locks of all hosts for work without stages. The signal of `locked` also aborts if a lock is lost. */
 export async function withLocks<T>(session: Session, work: (locked: Session) => Promise<T>): Promise<T> {
   const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes: () => [] })
   try {

@@ -5,8 +5,8 @@ import type { ObservedState } from '../observe/state.ts'
 import type { Session } from './session.ts'
 
 /**
- * Returns the session without nodes that are not members yet, so that they do not stand in the way of an operation on the members:
- * `member add` may need that operation first. Keeps the nodes of `named`, which the operation is about.
+ * Returns the session without nodes that are not members yet, so that they do not stand in the way of an operation on
+ * the members: `member add` may need that operation first. Keeps the nodes of `named`, which the operation is about.
  */
 export function withoutNewNodes(session: Session, observed: ObservedState, named: readonly NodeName[] = []): Session {
   const { cluster } = session

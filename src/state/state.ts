@@ -9,8 +9,8 @@ import type { CrlTimes, PkiStore } from '../pki/store.ts'
 import { recordFile } from './record-file.ts'
 
 /**
- * All that the controller stores about one cluster. Nothing is cached: each call reads the disk again, because another run may have
- * written before this one took the locks, and another part of this run may have written since.
+ * All that the controller stores about one cluster. Nothing is cached: each call reads the disk again, because another
+ * run may have written before this one took the locks, and another part of this run may have written since.
  */
 export interface StoredState {
   /** Reads `pki/`, or returns undefined if the cluster has none yet. This store cannot decrypt the key of the CA. */

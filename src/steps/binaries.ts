@@ -13,7 +13,10 @@ import type { DesiredState, EtcdChange, EtcdStep } from '../desired/state.ts'
 import { hostChange } from './host-change.ts'
 import { shellFile } from '../base/shell-file.ts'
 
-/** Installs etcd and its tools, after the host has verified them. A new member gets etcdutl only while it starts, to save time. */
+/**
+ * Installs etcd and its tools once the host has verified them. To save time, a new member gets etcdutl only later,
+ * while the member is starting.
+ */
 export const binaries: EtcdStep = {
   name: 'binaries',
   inputs: { binaries: true },
@@ -31,8 +34,9 @@ export const binaries: EtcdStep = {
 }
 
 /**
- * In a bootstrap, etcd waits about a second for its first election, and its host is idle. So `start` pushes etcdutl during this time.
- * etcdctl must be installed before: a rerun of an interrupted bootstrap needs it to read the member list.
+ * In a bootstrap, etcd waits about a second for its first election, and its host is idle. So `start` pushes etcdutl
+ * during this time. etcdctl must be installed before: a rerun of an interrupted bootstrap needs it to read the member
+ * list.
  */
 function startsAsNew({ formation, restores }: DesiredState, on: ReachedHost): boolean {
   // Restoring a snapshot needs etcdutl before the start.

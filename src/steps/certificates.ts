@@ -13,14 +13,15 @@ import { memberAccess } from '../observe/etcdctl-shell.ts'
 import { shellFile } from '../base/shell-file.ts'
 
 /**
- * Installs certificates, keys, CA bundles and revocation lists. etcd reads all of them except the CA bundles at every handshake. So no
- * member restarts, but a bad certificate takes effect immediately. In a running cluster, one member gets its new certificates first, and
- * the others follow only if it works with them.
+ * Installs certificates, keys, CA bundles and revocation lists. etcd reads all of them except the CA bundles at every
+ * handshake. So no member restarts, but a bad certificate takes effect immediately. In a running cluster, one member
+ * gets its new certificates first, and the others follow only if it works with them.
  */
 export const certificates: EtcdStep = {
   name: 'certificates',
   next: (desired, observed) => {
-    // After an expiry, a member that still serves trusts the new CA only from its restart on, so it would fail the test.
+    // After an expiry, a member that still serves trusts the new CA only from its restart on, so it would fail the
+    // test.
     const isProvable = desired.restartTogether !== true || desired.ca !== 'issue from the new'
     const due = reachedHosts(observed).flatMap(([host, on]): Due[] => {
       if (desired.on?.has(host) === false || isUntouched(desired.cluster, on)) return []
@@ -68,7 +69,7 @@ function changeOf(
   return serves && wrong.some(({ issue }) => issue !== undefined) ? withProof(change, desired, observed, first) : change
 }
 
-/** Returns true if a running member uses the certificate files of etcd-deploy, so that new ones take effect immediately. */
+/** Returns true if a running member uses etcd-deploy's certificate files, so that new ones take effect at once. */
 function servesWithCertificates({ cluster }: Pick<DesiredState, 'cluster'>, on: ReachedHost): boolean {
   const { serverCert, peerCert } = layoutOf(cluster)
   const { ETCD_CERT_FILE: server, ETCD_PEER_CERT_FILE: peer } = on.process?.environment ?? {}
@@ -78,9 +79,10 @@ function servesWithCertificates({ cluster }: Pick<DesiredState, 'cluster'>, on: 
 }
 
 /**
- * Extends the change that installs new certificates on a running member, so that the host tests them immediately. etcdctl verifies
- * certificates like etcd. It connects to the member itself and, with the new peer certificate, to another member. If one of them rejects
- * the certificates, the host restores the previous ones. `first` means that no other member has new certificates yet.
+ * Extends the change that installs new certificates on a running member, so that the host tests them immediately.
+ * etcdctl verifies certificates like etcd. It connects to the member itself and, with the new peer certificate, to
+ * another member. If one of them rejects the certificates, the host restores the previous ones. `first` means that no
+ * other member has new certificates yet.
  */
 export function withProof(
   change: EtcdChange,

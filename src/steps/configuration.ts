@@ -10,9 +10,9 @@ import { startFiles, type EtcdChange, type EtcdStep } from '../desired/state.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 
 /**
- * Writes the environment file and unit of members that need no rolling restart: stopped members, members that already run with these
- * settings, and members of a cluster that has never been healthy. All other members get their files only at their restart, so that they
- * can restart with working files until then.
+ * Writes the environment file and unit of members that need no rolling restart: stopped members, members that already
+ * run with these settings, and members of a cluster that has never been healthy. All other members get their files only
+ * at their restart, so that they can restart with working files until then.
  */
 export const configuration: EtcdStep = {
   name: 'configuration',
@@ -24,7 +24,8 @@ export const configuration: EtcdStep = {
       if (member === undefined) return []
       const wrong = differing(on, startFiles(member, on))
       const mayWrite = restartTogether || on.process === undefined || runsAsDesired(on.process, member)
-      // If the host booted before its data is restored, the member would start empty beside members with the data of the snapshot.
+      // If the host booted before its data is restored, the member would start empty beside members with the data of
+      // the snapshot.
       const mustStayDisabled = desired.restores !== undefined && !hasWholeMember(clusterOn(desired.cluster, host), on)
       if (wrong.length > 0 && mayWrite)
         return [writeChange(observed, host, on, wrong, { service: desired.cluster.service.name, mustStayDisabled })]

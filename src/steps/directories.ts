@@ -8,7 +8,7 @@ import { shellFile } from '../base/shell-file.ts'
 import { changeEach, hostChange } from './host-change.ts'
 import { otherDataOwner } from '../observe/data/data-owner.ts'
 
-/** Creates the directories and sets their permissions. Of the files in existing directories, only data gets another owner. */
+/** Creates the directories and sets their permissions. Among existing files, only the data gets a new owner. */
 export const directories: EtcdStep = {
   name: 'directories',
   next: ({ cluster }, observed) => [

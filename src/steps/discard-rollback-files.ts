@@ -8,8 +8,8 @@ import { changeEach, without } from './host-change.ts'
 import type { EtcdStep } from '../desired/state.ts'
 
 /**
- * If the controller is killed during a restart, the host keeps the replaced files for a rollback. Once the member is healthy with the
- * current files, the next restart must not roll back to those old ones.
+ * If the controller is killed during a restart, the host keeps the replaced files for a rollback. Once the member is
+ * healthy with the current files, the next restart must not roll back to those old ones.
  */
 export const discardRollbackFiles: EtcdStep = {
   name: 'previous files',

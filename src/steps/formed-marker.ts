@@ -6,8 +6,8 @@ import { reached, reachedHosts, withHost, type ObservedFormedMarker, type Reache
 import type { DesiredMember, DesiredState, EtcdStep } from '../desired/state.ts'
 
 /**
- * Once every member is healthy, each host records outside the data directory that its cluster was formed. Usually the start of the members
- * has already done this.
+ * Once every member is healthy, each host records outside the data directory that its cluster was formed. Usually the
+ * start of the members has already done this.
  */
 export const rememberFormed: EtcdStep = {
   name: 'remember',
@@ -40,8 +40,8 @@ export interface Memory {
 }
 
 /**
- * Returns the marker of a formed cluster, and the environment file with `initial-cluster-state=existing`. If the environment file differs
- * in more than that, it is replaced only at the restart of the member, which can roll it back.
+ * Returns the marker of a formed cluster, and the environment file with `initial-cluster-state=existing`. If the
+ * environment file differs in more than that, it is replaced only at the restart of the member, which can roll it back.
  */
 export function memoryOf(
   { cluster, formation }: DesiredState,

@@ -9,8 +9,9 @@ export interface Playbook {
   /** The name in the output, also for other users who are refused because of the lock. */
   name: string
   /**
-   * `cluster` (default): like `up`, the run issues certificates and downloads binaries before its first change. Steps find them in
-   * `desired.members`. `hosts`: the run does neither, and works without a cluster. `desired.members` is empty.
+   * `cluster` (default): like `up`, the run issues certificates and downloads binaries before its first change. Steps
+   * find them in `desired.members`. `hosts`: the run does neither, and works without a cluster. `desired.members` is
+   * empty.
    */
   about?: 'cluster' | 'hosts'
   /** Returns all reasons to refuse the run, before anything is changed. See `errorOn` and `warningOn`. */

@@ -50,7 +50,8 @@ export function restartStep(restart: Restart): EtcdStep {
           const member = desired.members.get(host)
           const why = member && restart.reasonFor(member, on, desired, observed)
           if (member === undefined || why === undefined) return []
-          // A member without connections to its peers comes first. Otherwise each rerun would disconnect one more member.
+          // A member without connections to its peers comes first. Otherwise each rerun would disconnect one more
+          // member.
           return [{ member, on, why, at: reachesPeers(desired.cluster, observed, host) ? turnOf(on) : 0 }]
         })
         .toSorted((one, other) => one.at - other.at)

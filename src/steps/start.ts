@@ -29,7 +29,10 @@ import {
 } from '../observe/state.ts'
 import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '../desired/state.ts'
 
-/** Starts all stopped members at once and waits until they are healthy. With `Type=notify`, systemd reports a member as started only with quorum. */
+/**
+ * Starts all stopped members at once and waits until they are healthy. With `Type=notify`, systemd reports a member as
+ * started only once it has a quorum.
+ */
 export const start: EtcdStep = {
   name: 'start',
   barrier: true,
@@ -58,9 +61,9 @@ export const start: EtcdStep = {
 }
 
 /**
- * The same for a restart, which needs not wait for members that it restarts anyway: the next step restarts them one at a time. If all members
- * are down, all restart at once, because a single one would wait for the others. Members that do not answer may still have quorum, for
- * example if only etcdctl is missing.
+ * The same for a restart, which needs not wait for members that it restarts anyway: the next step restarts them one at
+ * a time. If all members are down, all restart at once, because a single one would wait for the others. Members that do
+ * not answer may still have quorum, for example if only etcdctl is missing.
  */
 export const startBeforeRestart: EtcdStep = {
   ...start,
@@ -77,8 +80,8 @@ export const startBeforeRestart: EtcdStep = {
 }
 
 /**
- * Whether waiting for a running member is useless. Once it was ready, it needs moments to find its peers again, and so does a new cluster. A
- * member that starts may load its data for long, so it gets twice the time that a start may take.
+ * Whether waiting for a running member is useless. Once it was ready, it needs moments to find its peers again, and so
+ * does a new cluster. A member that starts may load its data for long, so it gets twice the time that a start may take.
  */
 function isStuck({ formation }: DesiredState, { node }: DesiredMember, { unit, process }: ReachedHost): boolean {
   const isLoading = unit.active !== 'active' && formation.kind === 'formed'
@@ -86,9 +89,10 @@ function isStuck({ formation }: DesiredState, { node }: DesiredMember, { unit, p
 }
 
 /**
- * Returns true if the cluster is down and only a restart of all members at once can help, because a single restarted member would wait
- * for the others. This is the case in a bootstrap without any healthy member. It is also the case if no member of a formed cluster has
- * reported READY to systemd since its start, for example because all certificates have expired. A short time without a leader does not count.
+ * Returns true if the cluster is down and only a restart of all members at once can help, because a single restarted
+ * member would wait for the others. This is the case in a bootstrap without any healthy member. It is also the case if
+ * no member of a formed cluster has reported READY to systemd since its start, for example because all certificates
+ * have expired. A short time without a leader does not count.
  */
 export function mayRestartTogether(
   { cluster, formation, restartTogether }: DesiredState,
@@ -103,8 +107,9 @@ export function mayRestartTogether(
 }
 
 /**
- * In a bootstrap, each host writes the formed marker itself, once the member list shows that every member has started. This saves a wave.
- * If a member does not start in time, the others do not wait for it, and the step `rememberFormed` writes the markers.
+ * In a bootstrap, each host writes the formed marker itself, once the member list shows that every member has started.
+ * This saves a wave. If a member does not start in time, the others do not wait for it, and the step `rememberFormed`
+ * writes the markers.
  */
 function startsOf(
   desired: DesiredState,
@@ -129,8 +134,8 @@ function startsOf(
 }
 
 /**
- * Delays the start of each member by a further 0.1 s. A new member asks each peer whether the cluster already exists. If all start at the
- * same instant, the peers listen but do not answer yet, and this costs a second.
+ * Delays the start of each member by a further 0.1 s. A new member asks each peer whether the cluster already exists.
+ * If all start at the same instant, the peers listen but do not answer yet, and this costs a second.
  */
 function startDelay({ nodes }: Cluster, host: NodeName): string {
   const place = nodes.findIndex(({ name }) => name === host)

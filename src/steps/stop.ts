@@ -8,7 +8,7 @@ import type { EtcdChange, HostsStep } from '../desired/state.ts'
 import { hostChange, stopped } from './host-change.ts'
 import { shellFile } from '../base/shell-file.ts'
 
-/** Stops the whole cluster: first all followers at once, then the leader. So no member becomes leader just before it is stopped. */
+/** Stops all followers at once and then the leader, so that no member becomes leader just before it is stopped. */
 export const stopAll: HostsStep = {
   name: 'stop',
   barrier: true,

@@ -3,7 +3,7 @@ import type { Script } from '../host/host.ts'
 /** As in `report_growth` of prelude.sh. */
 const leastBytes = 16 * 2 ** 20
 
-/** Lets a script report its progress and the time that is left, if it adds about this many bytes to a file or directory. */
+/** Lets a script that adds about `bytes` to a file or directory report its progress and the remaining time. */
 export function withGrowth(script: Script, path: string, bytes: number | undefined): Script {
   if (bytes === undefined || bytes < leastBytes) return script
   return {

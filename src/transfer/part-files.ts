@@ -33,7 +33,10 @@ export function abandonedParts(folder: string): Part[] {
     .toSorted((a, b) => b.modifiedMs - a.modifiedMs)
 }
 
-/** Returns the path for this run's download. With `resumes`, an earlier part of the same content is moved there. Useless parts are removed. */
+/**
+ * Returns the path for this run's download. With `resumes`, an earlier partial download of the same content is moved
+ * there. Partial files that are of no further use are removed.
+ */
 export async function claimPart(
   folder: string,
   name: string,

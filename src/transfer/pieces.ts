@@ -27,8 +27,9 @@ export const stallMs = 60_000
 export const firstPace: Pace = { trialBytes: 2 * 2 ** 20, pieces: 0 }
 
 /**
- * Transfers a file from `offset` on. Whether compression pays depends on the link, the processors and the data, so both ways are measured.
- * `available` returns how much of the file exists: it waits until that is more than the offset, or the file is complete.
+ * Transfers a file from `offset` on. Whether compression pays depends on the link, the processors and the data, so both
+ * ways are measured. `available` returns how much of the file exists: it waits until that is more than the offset, or
+ * the file is complete.
  */
 export async function inPieces(
   file: { offset: number; sizeBytes: number; available?: (offset: number) => Promise<number> },
@@ -57,7 +58,10 @@ const pieceMs = 20_000
 const reliableMs = 700
 /** The receiver cannot slow the sender down, so all of a packed piece may wait in memory. */
 const mostPackedBytes = 64 * 2 ** 20
-/** The load of a machine may have spoilt a measurement, and a later part of the file may compress better. So the slower way is tried again. */
+/**
+ * The slower transfer method is tried again after these numbers of pieces, because a machine's load may have distorted
+ * the measurement, and a later part of the file may compress better.
+ */
 const retriedAt = new Set([1, 6, 24, 96, 384])
 const retryMs = 1500
 

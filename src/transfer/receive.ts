@@ -44,7 +44,7 @@ export interface GrowingFile {
 /** The source is missing or damaged, so that the bytes so far are of no use. */
 export class SourceFailed extends DeployError {}
 
-/** Lets `fill` write a snapshot, which is hashed meanwhile. It gets its name only when it is verified, and never overwrites another file. */
+/** Hashes a snapshot while `fill` writes it. The file gets its name only once verified, and never replaces another. */
 export async function receiveSnapshot(
   receiving: Receiving,
   fill: (local: GrowingFile) => Promise<void>,
@@ -113,7 +113,8 @@ function growingFile(handle: FileHandle, resumedBytes: number, expectedBytes: nu
       sizeBytes += chunk.length
       if (!isComplete) setSize(growth, sizeBytes)
       if (isSyncing || sizeBytes - syncedBytes < syncEveryBytes) return
-      // The disk works meanwhile, so that the last sync is short. A failure stays in `syncing`: the kernel reports it only once.
+      // The disk works meanwhile, so that the last sync is short. A failure stays in `syncing`: the kernel reports it
+      // only once.
       syncedBytes = sizeBytes
       isSyncing = true
       syncing = handle.datasync().then(() => void (isSyncing = false))

@@ -20,8 +20,8 @@ export interface LocalSnapshot {
 }
 
 /**
- * Copies a snapshot into a directory of a host that only root can write to, unless the host has it. Returns its path there. An
- * interrupted upload resumes. The caller removes the directory.
+ * Copies a snapshot into a directory of a host that only root can write to, unless the host has it. Returns its path
+ * there. An interrupted upload resumes. The caller removes the directory.
  */
 export async function uploadSnapshot(
   { emit, signal, fence }: Transfer & { fence?: Fence | undefined },

@@ -8,7 +8,10 @@ interface Timed {
 
 /** Merges the log lines of several hosts in the order of their times. */
 export interface ByTime {
-  /** The returned promise is pending while too many lines of this host wait for other hosts. `original` has the time, `text` is printed. */
+  /**
+   * Adds lines of a host. The time is read from `original`, and `text` is printed. The returned promise is pending
+   * while too many lines of this host wait for other hosts.
+   */
   add(host: string, stream: Stream, lines: readonly { original: string; text: string }[]): Promise<void> | undefined
   /** Must be called after the last line of a host, so that the others no longer wait for it. */
   end(host: string): void
@@ -18,8 +21,8 @@ export interface ByTime {
 const mostWaiting = 2000
 
 /**
- * Prints a line as soon as every other unfinished host has a later line. Not for endless output: a host without new lines would delay all
- * others.
+ * Prints a line as soon as every other unfinished host has a later line. Not for endless output: a host without new
+ * lines would delay all others.
  */
 export function byTime(
   hosts: readonly string[],
@@ -68,7 +71,7 @@ export function byTime(
   }
 }
 
-/** Reads the time from a line of the journal. etcd's own time is preferred, because the journal only has whole seconds. */
+/** Reads the time of a journal line. etcd's own time is preferred, because the journal has only whole seconds. */
 function timeOf(line: string): number {
   const [, own] = /"ts":"(\d{4}-[\dT:.-]+(?:Z|[+-]\d\d:?\d\d))"/.exec(line) ?? []
   const [journal] = /^\d{4}-\d\d-\d\dT[\d:]+(?:Z|[+-]\d\d:?\d\d)/.exec(line) ?? []

@@ -30,8 +30,8 @@ interface FileDiff {
 }
 
 /**
- * Prints the diffs of the files that a change modifies. If several hosts get the same diff, it is shown only once, also across calls. For a
- * similar diff, only the different lines are shown.
+ * Prints the diffs of the files that a change modifies. If several hosts get the same diff, it is shown only once, also
+ * across calls. For a similar diff, only the different lines are shown.
  */
 export function diffPrinter(colors: Colors, maxLines = Infinity): (hosts: readonly HostDiff[]) => string[] {
   const shown = new Map<string, FileDiff[]>()
@@ -79,7 +79,8 @@ function pathOf(text: string): string {
 }
 
 /**
- * Returns the changes of `text` that `model` does not have. Returns undefined if there are too many, or if changes of `model` are missing.
+ * Returns the changes of `text` that `model` does not have. Returns undefined if there are too many, or if changes of
+ * `model` are missing.
  */
 function ownLines(model: string, text: string): string[] | undefined {
   const [before, after] = [changedLines(model), changedLines(text)]

@@ -51,7 +51,7 @@ const bytesEveryMs = 100
 export function jsonRenderer(write: (line: string) => void, now: () => number = Date.now): Renderer {
   const lastBytesAtMs = new Map<string, number>()
 
-  /** Limits the progress of uploads, which can report hundreds of times per second, to ten lines per second and the last one. */
+  /** Uploads can report progress hundreds of times a second. Only ten lines a second and the last one are printed. */
   function isNews(event: RunEvent): boolean {
     if (event.type !== 'progress' || event.state !== undefined || event.done === event.total) return true
     const at = now()

@@ -52,7 +52,9 @@ export function plainRenderer(
     write(`${colors.dim(time)} ${text}\n`)
   }
 
-  /** Shows progress first after five seconds, then every ten. A new state is shown at once, unless the step is quiet. */
+  /**
+   * Shows progress first after five seconds, then every ten. A new state is shown at once, unless the step is quiet.
+   */
   function printProgress(event: Progress): void {
     const { id, state, done, total } = event
     const step = steps.get(id) ?? begun()

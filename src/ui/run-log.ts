@@ -20,8 +20,8 @@ export interface RunLog {
 const keptLogs = 50
 
 /**
- * Writes each event immediately, so that the log of a killed run is complete. The runs of one command on one cluster are a series. A run
- * that changes a host moves to a series of its own, whose names end with `.changes.jsonl`.
+ * Writes each event immediately, so that the log of a killed run is complete. The runs of one command on one cluster
+ * are a series. A run that changes a host moves to a series of its own, whose names end with `.changes.jsonl`.
  */
 export function openRunLog(run: { command: string; cluster: string; env: Environment; now?: Date }): RunLog {
   const folder = logFolder(run.env)

@@ -3,8 +3,8 @@ import { stripVTControlCharacters } from 'node:util'
 import { eastAsianWidth } from 'get-east-asian-width'
 
 /**
- * Removes terminal escapes, control characters and marks that change the reading direction from a host's text, but keeps newlines. With
- * such marks, a malicious file name could look like another one.
+ * Removes terminal escapes, control characters and marks that change the reading direction from a host's text, but
+ * keeps newlines. With such marks, a malicious file name could look like another one.
  */
 export function clean(text: string): string {
   return (
@@ -39,7 +39,10 @@ export function remarkLine(text: string): string {
   return cleanLine(text, 5000)
 }
 
-/** Advice contains commands that users paste, so its lines are never joined, wrapped or cut. A host's carriage return begins no line. */
+/**
+ * Advice contains commands that users paste, so its lines are never joined, wrapped or cut. A carriage return in a
+ * host's text does not begin a new line.
+ */
 export function adviceLines(next: readonly string[]): string[] {
   return next.flatMap((step) => clean(step.replaceAll('\r', '')).split('\n'))
 }

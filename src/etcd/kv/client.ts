@@ -6,7 +6,7 @@ import type { RangeAnswer, RangeOptions, TxnAnswer } from './messages.ts'
 import { allKeys, type KeyEvent, type KeyRange, type KeyValue, type Transaction } from './model.ts'
 import type { Field, Message } from './protobuf.ts'
 
-/** etcd's API for keys and leases. Calls may overlap, but etcd applies those in any order. They reject with `KvError`. */
+/** Calls etcd's API for keys and leases. etcd applies overlapping calls in any order. Failures are `KvError`s. */
 export class KvClient {
   readonly #grpc: Grpc
   readonly #passwords: readonly Secret<Uint8Array>[]
@@ -33,7 +33,7 @@ export class KvClient {
     return this.range({ key: allKeys.key }, { countOnly: true })
   }
 
-  /** Reads a range at one revision, in the order of its keys. The member holds each page in memory, so pages are small. */
+  /** Reads a range at one revision, in key order. Pages are small, because the member holds each one in memory. */
   async *pages(range: KeyRange, options: Pick<RangeOptions, 'revision' | 'keysOnly'> = {}): AsyncGenerator<KeyValue[]> {
     let [key, limit, revision] = [range.key, 16, options.revision]
     for (;;) {
@@ -67,8 +67,8 @@ export class KvClient {
   }
 
   /**
-   * Reads all changes of these revisions, in their order, and never splits a revision. It watches all keys, because only then the last
-   * revision is certain to appear and show the end.
+   * Reads all changes of these revisions, in their order, and never splits a revision. It watches all keys, because
+   * only then the last revision is certain to appear and show the end.
    */
   async *events(from: number, to: number): AsyncGenerator<KeyEvent[]> {
     if (from > to) return

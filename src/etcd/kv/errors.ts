@@ -44,7 +44,7 @@ export function failedWith(error: unknown, ...reasons: KvReason[]): error is KvE
   return error instanceof KvError && reasons.includes(error.reason)
 }
 
-/** gRPC's status is the same for many errors. Their texts are part of etcd's API: its own client tells them apart in this way. */
+/** Many errors share a gRPC status, so the text decides. The texts are part of etcd's API: its client does the same. */
 export function reasonOf(status: number, text: string): KvReason {
   const known = reasons.find(([pattern]) => pattern.test(text))
   return known?.[1] ?? (status === deadlineExceeded || status === unavailable ? 'unavailable' : 'other')

@@ -17,7 +17,7 @@ export interface Call {
   mostBytes?: number
 }
 
-/** gRPC over one connection that exists already. The usual library can only open connections itself, so not through SSH. */
+/** Speaks gRPC over an existing connection. The usual library opens its own connections, so it cannot use SSH. */
 export class Grpc {
   readonly host: string
   readonly #session: ClientHttp2Session
@@ -120,7 +120,7 @@ function framed(message: Buffer): Buffer {
   return Buffer.concat([head, message])
 }
 
-/** Splits a stream into messages, wherever its chunks end. It copies each byte once, as a message of a watch can be very large. */
+/** Splits a stream of chunks into messages. Each byte is copied only once, as a watch message can be very large. */
 class Frames {
   readonly #checkSize: (sizeBytes: number) => void
   #part = Buffer.alloc(headBytes)

@@ -11,7 +11,7 @@ export interface LoginLayout {
   previous: string
 }
 
-/** Independent of `paths`, so that no edit of them loses the password. use-member.sh knows the path of the program, too. */
+/** The layout ignores `paths`, so that editing them cannot lose the password. use-member.sh repeats `program`. */
 export function loginLayoutOf({ service }: Pick<Cluster, 'service'>): LoginLayout {
   const dir = `/etc/${service.name}-login`
   return { dir, program: `${dir}/etcdctl-as-root`, password: `${dir}/password`, previous: `${dir}/password.previous` }

@@ -1,7 +1,7 @@
 import { suggest } from '../../base/suggest.ts'
 import { atLeast, isUnknown, minorSeries, sameSeries } from './versions.ts'
 
-/** Returns why etcd does not support this change, or undefined if it does. `snapshot`: a file that the lower release has saved. */
+/** Returns why etcd does not support this change, if so. `snapshot` is a file that the lower release has saved. */
 export function refuseStep(
   from: string,
   to: string,
@@ -49,8 +49,8 @@ export function needsDowngrade(from: string, to: string): boolean {
 }
 
 /**
- * Whether the log of a member may contain entries that the next minor version cannot read: 3.6 panics on v2 entries, 3.7 on those from 3.5.
- * After a later Raft snapshot, the new version no longer reads them.
+ * Whether the log of a member may contain entries that the next minor version cannot read: 3.6 panics on v2 entries,
+ * 3.7 on those from 3.5. After a later Raft snapshot, the new version no longer reads them.
  */
 export function needsFreshSnapshots(from: string, to: string): boolean {
   return !sameSeries(from, to) && atLeast(to, from) && atLeast(from, '3.5')

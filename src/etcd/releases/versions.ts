@@ -39,12 +39,12 @@ export function sameSeries(a: string, b: string): boolean {
   return minorSeries(a) === minorSeries(b)
 }
 
-/** Whether gRPC over http always works on a port that also serves https. In older releases it sometimes fails (etcd issue 15495). */
+/** In older releases, gRPC over http sometimes fails on a port that also serves https (etcd issue 15495). */
 export function sharesPortSafely(version: string): boolean {
   return atLeast(version, '3.5') ? atLeast(version, '3.5.8') : atLeast(version, '3.4.25')
 }
 
-/** Returns warnings about the minor version of a release. The bugs of single releases are in preflight/releases/advisories.ts. */
+/** Returns warnings about the minor version. preflight/releases/advisories.ts has the bugs of single releases. */
 export function releaseAdvice(version: string): string[] {
   if (!atLeast(version, '3.5'))
     return [`etcd ${version}: ${minorSeries(version)} is past its end of life and gets no more fixes; plan to upgrade`]

@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto'
 import type { HostCluster, Node } from '../../inventory/model.ts'
 
 /**
- * Returns the value of DEPLOYED_UNIT, a variable in the environment of each member. It identifies the settings of the inventory in the
- * member's unit: `up` restarts the member if they have changed. The value is the checksum of the unit that the first release wrote for
- * these settings. So it is the same for all releases, and a newer text of the unit restarts no member.
+ * Returns the value of DEPLOYED_UNIT, a variable in the environment of each member. It identifies the settings of the
+ * inventory in the member's unit: `up` restarts the member if they have changed. The value is the checksum of the unit
+ * that the first release wrote for these settings. So it is the same for all releases, and a newer text of the unit
+ * restarts no member.
  */
 export function deployedUnit(
   cluster: HostCluster,
@@ -29,8 +30,8 @@ export function checksumOf(...texts: readonly string[]): string {
 const systemdVersions = [230, 231, 239]
 
 /**
- * The unit of the first release. Never change this text: that would restart every deployed member. If a new setting of the inventory
- * changes the unit, add the setting to the checksum, but only if it is set.
+ * The unit of the first release. Never change this text: that would restart every deployed member. If a new setting of
+ * the inventory changes the unit, add the setting to the checksum, but only if it is set.
  */
 function firstUnitText({ name, paths, service }: HostCluster, node: Node, systemd: number): string {
   const state = `/var/lib/etcd-deploy/${service.name}/ready`

@@ -11,8 +11,8 @@ export interface Diagnosis {
 }
 
 /**
- * Finds the cause of a failed start in the log of etcd and systemd. The result is only shown to the user, and no decision may depend on it,
- * as the wording of logs changes with each release.
+ * Finds the cause of a failed start in the log of etcd and systemd. The result is only shown to the user, and no
+ * decision may depend on it, as the wording of logs changes with each release.
  */
 export function diagnose(journal: string, member: FailedMember): Diagnosis | undefined {
   const found = table.find(({ pattern }) => pattern.test(journal))
@@ -21,7 +21,10 @@ export function diagnose(journal: string, member: FailedMember): Diagnosis | und
   return { code, reason, next: typeof next === 'string' ? next : next(member, pattern.exec(journal) ?? []) }
 }
 
-/** The rule is for the directory, because trust in single files can end with the next upgrade. fapolicyd denies in its rules from 90 on. */
+/**
+ * The rule allows the whole directory, because trust in single files can end with the next upgrade. It has the number
+ * 80, because fapolicyd's rules that deny begin at 90.
+ */
 export function allowInFapolicyd(bin: string): string {
   return `echo 'allow perm=any all : dir=${bin}/' >>/etc/fapolicyd/rules.d/80-etcd.rules && fagenrules && systemctl restart fapolicyd`
 }

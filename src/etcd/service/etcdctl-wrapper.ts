@@ -7,8 +7,9 @@ import { minorSeries } from '../releases/versions.ts'
 import { loginLayoutOf, needsPassword } from '../login/layout.ts'
 
 /**
- * Returns the script `etcdctl` for users on the host. It adds endpoints and the admin's certificate, unless the user sets them. It checks
- * both flags and variables, as etcdctl fails if a setting has both. After a change of this text, raise the revision in written-by.ts.
+ * Returns the script `etcdctl` for users on the host. It adds endpoints and the admin's certificate, unless the user
+ * sets them. It checks both flags and variables, as etcdctl fails if a setting has both. After a change of this text,
+ * raise the revision in written-by.ts.
  */
 export function etcdctlWrapper(cluster: Cluster, node: Node): string {
   const at = layoutOf(cluster)
@@ -38,8 +39,9 @@ ${certificates}${minorSeries(cluster.version) === '3.3' ? 'export ETCDCTL_API=${
 }
 
 /**
- * With a signer, any renewal may add or drop the local address, without this script being written again. So it reads the address from the CA
- * bundle, which is installed together with the certificate (see `dialLine`). A user who may not read that file gets the member's address.
+ * With a signer, any renewal may add or drop the local address, without this script being written again. So it reads
+ * the address from the CA bundle, which is installed together with the certificate (see `dialLine`). A user who may not
+ * read that file gets the member's address.
  */
 function ownEndpoint(cluster: Cluster, node: Node): string {
   const usual = `endpoints=${localClientUrl(cluster, node)}`

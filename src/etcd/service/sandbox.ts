@@ -14,8 +14,9 @@ export function hiddenBy(path: string): Hiding | undefined {
 }
 
 /**
- * Lines for the directories of etcd's log files, because the unit makes the file system read-only. systemd creates the one in /var/log that
- * has the name of the service. It would also change the owner of an existing one, so any other must exist.
+ * Lines for the directories of etcd's log files, because the unit makes the file system read-only. systemd creates the
+ * one in /var/log that has the name of the service. It would also change the owner of an existing one, so any other
+ * must exist.
  */
 export function logLines({ service, paths }: HostCluster, { settings }: Node): string {
   const files = (settings['log-outputs'] ?? '').split(',').filter((output) => /^\/[\w/.+@-]+$/.test(output))

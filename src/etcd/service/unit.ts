@@ -10,8 +10,9 @@ export function managedHeader(cluster: Cluster): string {
 }
 
 /**
- * Returns the systemd unit of one member, for the systemd version of its host. A new text takes effect at the next restart of the member,
- * but `up` does not restart it for that: see deployed-unit.ts. After a change of this text, raise the revision in written-by.ts.
+ * Returns the systemd unit of one member, for the systemd version of its host. A new text takes effect at the next
+ * restart of the member, but `up` does not restart it for that: see deployed-unit.ts. After a change of this text,
+ * raise the revision in written-by.ts.
  */
 export function unitText(cluster: HostCluster, node: Node, systemd: number): string {
   const { paths, service } = cluster
@@ -78,8 +79,8 @@ WantedBy=multi-user.target
 }
 
 /**
- * Whether systemd can check the data and write the file `was-ready` as root (`+`). Then etcd cannot change that file, and each start needs
- * two sandboxes less.
+ * Whether systemd can check the data and write the file `was-ready` as root (`+`). Then etcd cannot change that file,
+ * and each start needs two sandboxes less.
  */
 export function marksAsRoot(systemd: number): boolean {
   return systemd >= 231
@@ -98,8 +99,8 @@ function rotationCalls({ settings }: Node): string {
 }
 
 /**
- * Removes a proxy that the host sets for all services, as etcd would connect to its peers through it. Systemd below 235 does not know
- * UnsetEnvironment, so the variables are set to empty values too. A proxy in `service.dropIn` is kept.
+ * Removes a proxy that the host sets for all services, as etcd would connect to its peers through it. Systemd below 235
+ * does not know UnsetEnvironment, so the variables are set to empty values too. A proxy in `service.dropIn` is kept.
  */
 function withoutProxies({ service: { dropIn } }: Cluster): string {
   const environment = dropIn.filter((line) => line.startsWith('Environment=')).join('\n')
@@ -129,7 +130,8 @@ export const missingDataMessage = 'etcd-deploy: refusing to start: this member w
 function missingDataGuard(cluster: HostCluster): string {
   const { data, wal } = cluster.paths
   const at = layoutOf(cluster)
-  // Without its log, etcd would start as an empty member with a vote. Check for files, as a deletion can leave empty directories.
+  // Without its log, etcd would start as an empty member with a vote. Check for files, as a deletion can leave empty
+  // directories.
   const hasLog = `ls ${walDirOf(cluster) ?? `${data}/member/wal`}/*.wal >/dev/null 2>&1`
   const where = wal === undefined ? data : `${data} and ${wal}`
   return (

@@ -1,14 +1,14 @@
 import { ownVersion } from '../../base/own-version.ts'
 
-/** The etcd-deploy that wrote a file. Two builds can have the same version, so the revision decides which one is newer. */
+/** The etcd-deploy that wrote a file. Two builds can share a version, so the revision decides which is newer. */
 export interface Writer {
   version: string
   revision: number
 }
 
 /**
- * Add 1 for each change of the files on hosts. Then an older etcd-deploy asks before it replaces the files of a newer one. Files of
- * revision 1 do not contain their revision.
+ * Add 1 for each change of the files on hosts. Then an older etcd-deploy asks before it replaces the files of a newer
+ * one. Files of revision 1 do not contain their revision.
  */
 const revision = 5
 
@@ -16,8 +16,8 @@ const revision = 5
 export const thisWriter: Writer = { version: ownVersion(), revision }
 
 /**
- * Adds a line with the writer to a text. If nothing else has changed, the text on the host stays the same and still names the etcd-deploy
- * that changed it last.
+ * Adds a line with the writer to a text. If nothing else has changed, the text on the host stays the same and still
+ * names the etcd-deploy that changed it last.
  */
 export function namingWriter(before: string | undefined, textBy: (writerLine: string) => string): string {
   const writer = before === undefined ? undefined : writerOf(before)

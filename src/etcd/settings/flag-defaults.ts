@@ -1,7 +1,7 @@
 import { flags, hasFlag, type Flag, type FlagName } from './flags.ts'
 import { atLeast } from '../releases/versions.ts'
 
-/** The value that a release uses if a flag is not set, in etcd's own form. Undefined if it is empty, or if the release lacks the flag. */
+/** Returns a flag's default in etcd's own form, or undefined if the default is empty or the release lacks the flag. */
 export function defaultOf(name: string, version: string): string | undefined {
   const flag = flagIn(name, version)
   if (flag === undefined) return undefined
@@ -10,7 +10,7 @@ export function defaultOf(name: string, version: string): string | undefined {
   return typeof entry === 'string' ? entry : Object.entries(entry).findLast(([since]) => atLeast(version, since))?.[1]
 }
 
-/** The flag of this name, if the release has it. Releases before 3.3 are read like it, so that `adopt` can show them. */
+/** Returns the flag if the release has it. Releases before 3.3 count as 3.3, so that `adopt` can show them. */
 export function flagIn(name: string, version: string): Flag | undefined {
   const flag: Flag | undefined = Object.hasOwn(flags, name) ? flags[name as FlagName] : undefined
   return flag !== undefined && hasFlag(flag, atLeast(version, '3.3') ? version : '3.3.0') ? flag : undefined

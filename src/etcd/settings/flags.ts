@@ -98,7 +98,8 @@ function formerGate<const Since extends Flag['since'], Gate extends FeatureGate>
 }
 
 /**
- * test/integration/cluster/flags.test.ts checks this table with real binaries, as `--help` lists removed flags and hides some existing ones.
+ * test/integration/cluster/flags.test.ts checks this table with real binaries, as `--help` lists removed flags and
+ * hides some existing ones.
  */
 export const flags = {
   // Flags that the inventory sets with its own keys.

@@ -29,7 +29,7 @@ export interface EnvContext {
   added?: Readonly<Record<string, string>>
 }
 
-/** Sets all flags as variables, and none on the command line: from 3.4 on, etcd does not start if a flag is set in both ways. */
+/** Sets all flags as variables, never as arguments: etcd 3.4 and later do not start if a flag is set both ways. */
 export function memberEnv(cluster: HostCluster, node: Node, context: EnvContext): MemberEnv {
   const walDir = walDirOf(cluster)
   const environment: Record<string, string> = {
@@ -65,8 +65,9 @@ export function memberEnv(cluster: HostCluster, node: Node, context: EnvContext)
 }
 
 /**
- * The variable with the checksum of the unit that a member was started with. A change does not require a restart. The name must not begin
- * with DEPLOYED_: the first release restarts members that have an unknown variable with this prefix.
+ * The variable with the checksum of the unit that a member was started with. A change does not require a restart. The
+ * name must not begin with DEPLOYED_: the first release restarts members that have an unknown variable with this
+ * prefix.
  */
 export const unitChecksum = 'UNIT_CHECKSUM'
 

@@ -8,7 +8,7 @@ type Entry = readonly [key: Buffer, value: Buffer]
 type Child = readonly [key: Buffer, page: number]
 type PutPage = (page: Buffer, position: number) => void
 
-/** Writes a new bbolt database from records in the order of their keys. It keeps one leaf in memory, and one key for each branch. */
+/** Writes a new bbolt database from records in key order. Only one leaf and one key per branch stay in memory. */
 export class DatabaseWriter {
   readonly #put: PutPage
   readonly #lastTxid: bigint | undefined

@@ -13,8 +13,9 @@ export interface Element {
 export type Bucket = { page: number } | { begin: number; end: number }
 
 /**
- * Reads buckets of a bbolt database, which can be damaged or malicious. Each page may be used only once, keys must ascend, and elements
- * must follow each other. So the time is proportional to the size of the file, and the memory stays small.
+ * Reads buckets of a bbolt database, which can be damaged or malicious. Each page may be used only once, keys must
+ * ascend, and elements must follow each other. So the time is proportional to the size of the file, and the memory
+ * stays small.
  */
 export class Database {
   readonly #read: ReadBytes

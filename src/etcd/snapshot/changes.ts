@@ -5,7 +5,7 @@ import { Region, type ReadBytes } from './bbolt-bytes.ts'
 /** A key and a value of the bucket with all revisions. */
 export type OnRecord = (key: Buffer, value: Buffer) => unknown
 
-/** Turns whole revisions into the records that etcd has stored for them, each after the lengths of its key and value. */
+/** Converts complete revisions to etcd's stored records. The lengths of its key and value precede each record. */
 export function changeRecords(events: readonly KeyEvent[]): Buffer {
   const pieces: Buffer[] = []
   let [revision, place] = [0, 0]

@@ -27,9 +27,10 @@ export interface Continuation {
 export type Continued = { written: true } | { misfit: number } | { unwritten: string }
 
 /**
- * Writes a snapshot with later changes. It counts as compacted up to the revision before the last one, and has no earlier history of the
- * changed keys, which could exceed the quota. With the last revision, all releases and their tools agree on the revision of the file. The
- * memory grows only with the number of changed keys. Throws `BrokenDatabase`.
+ * Writes a snapshot with later changes. It counts as compacted up to the revision before the last one, and has no
+ * earlier history of the changed keys, which could exceed the quota. With the last revision, all releases and their
+ * tools agree on the revision of the file. The memory grows only with the number of changed keys. Throws
+ * `BrokenDatabase`.
  */
 export function continueSnapshot(descriptor: number, continuation: Continuation): Continued {
   const { changes, output, revision } = continuation
@@ -75,7 +76,7 @@ export function continueSnapshot(descriptor: number, continuation: Continuation)
   }
 }
 
-/** Hashes the keys that exist, with their values, revisions and leases. Unlike etcd's hash, it does not depend on compactions. */
+/** Hashes the existing keys with their values, revisions and leases. Unlike etcd's hash, it ignores compactions. */
 export function presentKeysHash(descriptor: number): string {
   const stored = bucketReader(descriptor)
   const sum = Buffer.alloc(32)
@@ -152,8 +153,8 @@ function isAmong(places: Float64Array): () => boolean {
 }
 
 /**
- * Leases of the snapshot that have ended meanwhile have no keys, and expire again. All leases lose the remaining time that etcd may have stored
- * with them, because their clients may have renewed them since.
+ * Leases of the snapshot that have ended meanwhile have no keys, and expire again. All leases lose the remaining time
+ * that etcd may have stored with them, because their clients may have renewed them since.
  */
 function withLeases(stored: ReadonlyMap<string, Buffer>, ttls: Continuation['ttls']): Map<string, Buffer> {
   const leases = new Map<string, Buffer>()

@@ -1,4 +1,4 @@
-/** Tells another thread the size of a file that is being written. The number is twice the size, plus 1 when the file is complete. */
+/** Shares a growing file's size with another thread. The number is twice the size, plus 1 once the file is complete. */
 export function newGrowth(): BigInt64Array {
   return new BigInt64Array(new SharedArrayBuffer(8))
 }

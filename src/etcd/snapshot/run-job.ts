@@ -14,7 +14,10 @@ type Result<N extends JobName> = ReturnType<(typeof jobs)[N]>
 /** Below this size, a job is done before a thread would have started. */
 export const threadFromBytes = 4 * 2 ** 20
 
-/** Runs a job without blocking the event loop, on which locks and SSH keep-alives depend. When it ends, the file may be closed. */
+/**
+ * Runs a job without blocking the event loop, on which locks and SSH keep-alives depend. The caller may close the file
+ * as soon as this function has ended.
+ */
 export async function runJob<N extends JobName>(
   name: N,
   input: JobInput,

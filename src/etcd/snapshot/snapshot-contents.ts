@@ -10,7 +10,10 @@ export interface SnapshotContents {
   revision: number
   /** Number of keys that exist at this revision, as in etcdutl 3.6 and later. Null if there are too many to count. */
   totalKeys: number | null
-  /** Entries in all buckets, including old revisions and etcd's own records. Older versions of etcdutl call them total keys. */
+  /**
+   * The number of entries in all buckets, including old revisions and etcd's own records. Older versions of etcdutl
+   * call this number "total keys".
+   */
   records: number
   /** Size of the database, without the checksum at the end of the file. */
   totalSizeBytes: number
@@ -99,7 +102,10 @@ export function snapshotContents(read: ReadBytes, sizeBytes: number, onRevision?
   }
 }
 
-/** The revision up to which the history was compacted. If that has removed the last deletions, it is above the newest remaining change. */
+/**
+ * Returns the revision up to which the history was compacted. It is higher than the newest remaining change if the
+ * compaction has removed the last deletions.
+ */
 export function compactedRevision(read: ReadBytes, sizeBytes: number): number {
   const database = new Database(read, readMeta(read, sizeBytes))
   const meta = bucketsOf(database).find(({ name }) => name === 'meta')

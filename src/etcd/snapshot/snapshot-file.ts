@@ -74,7 +74,7 @@ function databaseIn(directory: string): string | undefined {
   return database && `name the database of the member: ${database} --skip-hash-check`
 }
 
-/** Recognises files that are not snapshots by their first bytes. Returns undefined if the file may be a damaged snapshot. */
+/** Explains by its first bytes why a file is not a snapshot. Returns undefined if it may be a damaged snapshot. */
 function why(path: string, descriptor: number, sizeBytes: number): [message: string, next: string] | undefined {
   if (sizeBytes === 0) return ['it is empty', another()]
   const start = bytesOf(descriptor)(0, Math.min(sizeBytes, packedStartBytes))

@@ -12,8 +12,9 @@ export interface KeysHash {
 }
 
 /**
- * Hashes all keys and values of a snapshot. etcd has no tool for this before 3.6, and that of 3.6 panics if a key has a lease. etcd hashes all
- * revisions after the last compaction, and of the earlier ones those that are the present value of a key. Throws `BrokenDatabase`.
+ * Hashes all keys and values of a snapshot. etcd has no tool for this before 3.6, and that of 3.6 panics if a key has a
+ * lease. etcd hashes all revisions after the last compaction, and of the earlier ones those that are the present value
+ * of a key. Throws `BrokenDatabase`.
  */
 export function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
   const each = (desired: string, take: (element: Element) => void): void => {

@@ -23,7 +23,10 @@ export interface SnapshotStatus extends SnapshotContents {
   isProven: boolean
 }
 
-/** What a restore needs to know. If the checksum is correct, the contents are optional: etcd's own tool may read what this code cannot. */
+/**
+ * The facts about a snapshot that a restore needs. If the checksum is correct, the contents are optional, because
+ * etcd's own tool may be able to read a file that this code cannot.
+ */
 export type SnapshotToRestore = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> &
   Partial<SnapshotContents>
 

@@ -15,8 +15,8 @@ export interface SnapshotSum {
 }
 
 /**
- * Verifies the SHA-256 at the end of a snapshot. etcd's own `snapshot status` ignores it, and so misses changed bytes. `sizes` are those of
- * the file while it grows. `fill` reads into a buffer.
+ * Verifies the SHA-256 at the end of a snapshot. etcd's own `snapshot status` ignores it, and so misses changed bytes.
+ * `sizes` are those of the file while it grows. `fill` reads into a buffer.
  */
 export function snapshotSum(
   fill: (buffer: Uint8Array, position: number) => void,

@@ -17,7 +17,7 @@ export interface RangeOrder {
   spool: number
 }
 
-/** Copies the keys that a range had at a revision. The caller must check that the snapshot is not compacted beyond it. */
+/** Copies the keys that a range had at a revision. The caller must check that this revision is not compacted. */
 export function spoolRange(read: ReadBytes, sizeBytes: number, order: RangeOrder | undefined): SpoolIndex {
   if (order === undefined) throw new TypeError('no range is given')
   const range = { key: Buffer.from(order.range.key), end: order.range.end && Buffer.from(order.range.end) }

@@ -18,7 +18,7 @@ export interface AddressArguments {
   clientPort?: number
 }
 
-/** Returns all endpoints that may be a node's current ones, for example those of the inventory and those of the settings on its host. */
+/** Returns all endpoints that a node may have now, such as those in the inventory and in its host's settings. */
 export type KnownEndpoints = (node: Node) => readonly Endpoints[]
 
 /** Returns no wishes if the command line names no change, but only resumes one. */

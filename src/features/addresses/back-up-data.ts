@@ -10,8 +10,8 @@ import { shellFile } from '../../base/shell-file.ts'
 import { timeForSize } from '../../base/time-for-size.ts'
 
 /**
- * Stops each member before a recovery without quorum, and copies its data to `name` in its data directory, if the disk has space. The
- * copies are for the operator: etcd-deploy never reads or deletes them.
+ * Stops each member before a recovery without quorum, and copies its data to `name` in its data directory, if the disk
+ * has space. The copies are for the operator: etcd-deploy never reads or deletes them.
  */
 export function backUpData(name: string): EtcdStep {
   return {

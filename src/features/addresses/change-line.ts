@@ -1,7 +1,7 @@
 import { suggest, words, type Suggestion } from '../../base/suggest.ts'
 import { sameEndpoints, wished, type Move } from '../../inventory/move.ts'
 
-/** Returns the command that gives the members their old addresses back, or the steps if no single command can do that. */
+/** Returns the command that restores the old addresses, or instructions if no single command can do that. */
 export function changeBackLine(moves: readonly Move[]): string {
   if (moves.length === 0) return suggest`change-ip`
   const back = moves.map(turnedRound)

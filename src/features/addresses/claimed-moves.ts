@@ -5,8 +5,9 @@ import type { Session } from '../../session/session.ts'
 import { changeArguments } from './change-line.ts'
 
 /**
- * The addresses of a move get into certificates and the inventory, so none may come from a host alone. The target must be in the inventory
- * or follow from the command line. The old addresses may also be those in `pki/`. Returns undefined if that holds for all moves.
+ * The addresses of a move get into certificates and the inventory, so none may come from a host alone. The target must
+ * be in the inventory or follow from the command line. The old addresses may also be those in `pki/`. Returns undefined
+ * if that holds for all moves.
  */
 export async function unconfirmedMoves(
   { cluster, state }: Session,

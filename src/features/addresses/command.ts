@@ -92,7 +92,10 @@ async function decide(session: Session, options: ChangeIpOptions, found: BeforeR
   return undefined
 }
 
-/** Resumes or reverses the recorded change. Without arguments, it refuses if the inventory has the old addresses: either may be meant. */
+/**
+ * Resumes or reverses the recorded change. Refuses if there are no arguments and the inventory has the old addresses,
+ * because the user may then mean either.
+ */
 async function resumed(
   session: Session,
   options: ChangeIpOptions,

@@ -9,9 +9,9 @@ import { afterEdits, declaredValues } from '../../session/inventory/validate-edi
 import { turnedRound } from './change-line.ts'
 
 /**
- * Replaces the old addresses of members in the inventory, also those that a partial edit by hand has left. With `computed`, code computes
- * the addresses, and the command has printed the edit to make. Returns the cluster of the edited file, as Node.js would not load the file
- * again.
+ * Replaces the old addresses of members in the inventory, also those that a partial edit by hand has left. With
+ * `computed`, code computes the addresses, and the command has printed the edit to make. Returns the cluster of the
+ * edited file, as Node.js would not load the file again.
  */
 export async function editMoves(
   session: Editing,
@@ -37,7 +37,7 @@ export async function takeMovesBack(session: Editing, moves: readonly Move[]): P
   if (made.length > 0) await editMoves(session, made.map(turnedRound))
 }
 
-/** Returns true if the user has restored the old addresses by hand. Ignores computed addresses, which `change-ip` cannot edit. */
+/** Returns true if the user has restored the old addresses. Ignores computed ones, which `change-ip` cannot edit. */
 export async function isTakenBack({ cluster }: Pick<Session, 'cluster'>, moves: readonly Move[]): Promise<boolean> {
   if (!hasNewAddresses(cluster, moves.map(turnedRound))) return false
   const edits = await editsFor(cluster, moves)

@@ -2,7 +2,7 @@ import { warningOn, type Problem } from '../../engine/problem.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { placeAfter, type Move } from '../../inventory/move.ts'
 
-/** This command trusts the key of a host's old address at its new one. Later commands do so only if the key could be saved. */
+/** `change-ip` trusts a host's known key at its new address. Later commands do so only if the key can be saved. */
 export async function checkKnownHosts({ nodes }: Pick<Cluster, 'nodes'>, moves: readonly Move[]): Promise<Problem[]> {
   const { unsavedHostKey } = await import('../../host/connect.ts')
   const problems = moves.map(async (move): Promise<Problem[]> => {

@@ -9,7 +9,7 @@ import { suspendableOperations } from '../../engine/operation-traits.ts'
 import { operationName } from './operation-name.ts'
 import { ClusterPki } from '../../desired/cluster-pki.ts'
 
-/** Refuses moves that a run would refuse later, before the inventory is edited. Observes the hosts again, unless `observed` is given. */
+/** Refuses invalid moves before the inventory is edited. Observes the hosts again, unless `observed` is given. */
 export async function refuseEarlyFor(
   session: Session,
   moves: readonly Move[],

@@ -12,7 +12,7 @@ declare module '../../observe/state.ts' {
 
 /** Facts about a host that are read only while members that lost each other's addresses are reconnected. */
 export interface ObservedRecovery {
-  /** The tools that can redirect addresses on the host: `iptables`, `ip6tables`, `nft`, or `alias`, which uses systemd's socket proxy. */
+  /** The host's tools for redirecting addresses: `iptables`, `ip6tables`, `nft` or `alias` (systemd's socket proxy). */
   tools: string[]
   /** The tools that have redirects of ours. */
   chains: string[]

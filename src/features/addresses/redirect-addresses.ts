@@ -9,8 +9,8 @@ import { changeEach } from '../../steps/host-change.ts'
 import { shellFile } from '../../base/shell-file.ts'
 
 /**
- * Without quorum, etcd accepts no new peer URLs, so the members still connect to each other's old addresses. Each host redirects these
- * connections until etcd has the new URLs. A reboot removes the redirects.
+ * Without quorum, etcd accepts no new peer URLs, so the members still connect to each other's old addresses. Each host
+ * redirects these connections until etcd has the new URLs. A reboot removes the redirects.
  */
 export const redirectOldAddresses: EtcdStep = {
   name: 'redirects of old addresses',

@@ -30,8 +30,8 @@ export function translationNames({ service: { name } }: Pick<Cluster, 'service'>
 }
 
 /**
- * The redirects that a host needs: from the previous peer addresses of all other members that move. A DNS name needs none, because it
- * resolves to the new address.
+ * The redirects that a host needs: from the previous peer addresses of all other members that move. A DNS name needs
+ * none, because it resolves to the new address.
  */
 export function translationsFor(cluster: Cluster, host: NodeName): Translation[] {
   return cluster.nodes.flatMap(({ name, peer, formerly }) => {

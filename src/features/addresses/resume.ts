@@ -6,7 +6,7 @@ import { turnedRound } from './change-line.ts'
 import { wishesOf, type AddressArguments } from './arguments.ts'
 import { movesRecorded } from '../../session/operation/recorded-places.ts'
 
-/** Reads the command line while a change is unfinished: it may name old or new addresses, also of members that do not move. */
+/** During an unfinished change, the arguments may name old or new addresses, also of members that do not move. */
 export function wishesWhileMoving(options: AddressArguments, cluster: Cluster, moves: readonly Move[]): Wish[] {
   const wishes = wishesOf(options, cluster, (node) => [
     node,

@@ -53,8 +53,8 @@ export interface AddressStage {
 }
 
 /**
- * The listen addresses of the running processes and etcd's member list show whether a stage is reached. The last stage never counts as
- * reached, so it always runs.
+ * The listen addresses of the running processes and etcd's member list show whether a stage is reached. The last stage
+ * never counts as reached, so it always runs.
  */
 export function addressStages(stages: readonly AddressStage[]): Stage<DesiredState, ObservedState, AddressTarget>[] {
   return stages.map((stage) => ({

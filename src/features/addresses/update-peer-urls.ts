@@ -12,8 +12,8 @@ import { DeployError } from '../../base/errors.ts'
 import { restartStep, whereItDiffers } from '../../steps/rolling-restart.ts'
 
 /**
- * Updates etcd's member list, through a healthy member, for members that no longer serve at their old address. `restartAtNewPeerUrl` does
- * it for those that still do.
+ * Updates etcd's member list, through a healthy member, for members that no longer serve at their old address.
+ * `restartAtNewPeerUrl` does it for those that still do.
  */
 export const updatePeerUrls: EtcdStep = {
   name: 'peer URLs of moved members',
@@ -53,8 +53,8 @@ function hasLeftOldAddress(desired: DesiredState, observed: ObservedState, { nam
 const update = shellFile(import.meta.url, '../../steps/scripts/update-peer-url-of.sh')
 
 /**
- * Changes the peer URLs of members, one at a time: the member itself updates etcd's member list, from which the others learn the new URL.
- * Then it restarts and listens there.
+ * Changes the peer URLs of members, one at a time: the member itself updates etcd's member list, from which the others
+ * learn the new URL. Then it restarts and listens there.
  */
 export const restartAtNewPeerUrl = restartStep({ name: 'peer URLs', ...whereItDiffers, alter: withUpdate })
 

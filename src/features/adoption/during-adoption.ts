@@ -20,8 +20,8 @@ export interface FoundMembers {
 export type ConfirmFound = (found: FoundMembers) => Promise<void>
 
 /**
- * Lets a command work with members that are not converted yet. Only for the removal and the replacement of a dead member, because a conversion
- * needs all members.
+ * Lets a command work with members that are not converted yet. Only for the removal and the replacement of a dead
+ * member, because a conversion needs all members.
  */
 export async function duringAdoption(session: Session, confirm?: ConfirmFound): Promise<Session> {
   const { cluster } = session

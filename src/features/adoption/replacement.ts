@@ -10,7 +10,10 @@ import { pairsOf } from './survey/found-members.ts'
 import { tlsObstacles } from './obstacles/tls-obstacles.ts'
 import { unknownIssuer } from './obstacles/unkept.ts'
 
-/** A member that is replaced before the conversion runs as the inventory says. So it must not admit other clients than the running ones do. */
+/**
+ * A member that is replaced before the conversion gets its settings from the inventory. These must not admit other
+ * clients than the running members do.
+ */
 export async function confirmReplacement(
   { session, etcds, observed, store }: FoundMembers,
   name: string,

@@ -3,7 +3,7 @@ import type { PkiStore } from '../../pki/store.ts'
 import type { Preparing } from '../../session/inside-etcd.ts'
 import { storedState } from './stored.ts'
 
-/** Records a bootstrap before the first member starts, so that `up` turns authentication on even if it is interrupted and run again. */
+/** Records a bootstrap before any member starts, so that an interrupted `up` still enables authentication later. */
 export async function noteNewCluster({ store, formation, mayWrite, isRestore }: Preparing): Promise<void> {
   if (store === undefined || !mayWrite || formation.kind !== 'bootstrap' || isRestore) return
   if (storedState.read(store)?.newCluster !== formation.token)

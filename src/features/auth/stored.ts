@@ -20,7 +20,9 @@ export const storedState = storedFile(
     newCluster: z.string().optional(),
     /** A restored cluster has another ID, and the passwords of its snapshot. */
     clusterId: z.string().optional(),
-    /** The revision of the users after the last change with authentication on. It shows if a survivor has missed that. */
+    /**
+     * The revision of the users after the last change with authentication on. It shows if a survivor has missed that.
+     */
     lastChange: z.object({ clusterId: z.string().regex(/^\d*$/), revision: z.number() }).optional(),
     /** The salted hashes of the passwords that were set. A hash is empty while its password is being changed. */
     passwords: z.array(z.object({ user: z.string(), hash: z.string() })).optional(),

@@ -7,7 +7,10 @@ import type { BeforeChange } from '../../session/snapshot/before-change.ts'
 import { saveOn } from './now.ts'
 import { readBackups, type BackupJson } from '../past/api.ts'
 
-/** Makes sure that a host which stays in the cluster has a good backup of the present data. Saves one if there were writes since the last. */
+/**
+ * Makes sure that a host which stays in the cluster has a good backup of the current data. Saves a new backup if there
+ * were writes since the last one.
+ */
 export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<string> {
   const { of: session, without, leaving } = before
   const healthy = reachedHosts(observed).filter(([name, on]) => name !== without && isHealthy(on))
@@ -49,7 +52,7 @@ export function isFresh(
   return backup.clusterId === clusterId && backup.revision >= revision && isTrusted && stays
 }
 
-/** The job fails if its copy does, or after it has found a damaged member. It may have saved a good backup nevertheless. */
+/** A failed job may still have saved a good backup: it also fails if copying fails or it finds a damaged member. */
 async function saveAndFind(
   session: Session,
   host: string,

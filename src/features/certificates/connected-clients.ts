@@ -7,8 +7,8 @@ import type { Cluster } from '../../inventory/model.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'
 
 /**
- * The addresses of all clients except members, each with the members that it is connected to. Undefined if no host could list its
- * connections.
+ * The addresses of all clients except members, each with the members that it is connected to. Undefined if no host
+ * could list its connections.
  */
 export async function connectedClients({
   cluster,

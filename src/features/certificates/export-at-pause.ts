@@ -26,7 +26,7 @@ interface ClientExport {
 
 const nothingObserved: ObservedState = { hosts: new Map() }
 
-/** At a pause: writes the files for the clients and prints which clients may need them. After that, `--continue` may pass the pause. */
+/** Writes the clients' files at a pause, and prints which clients may need them. `--continue` may then pass it. */
 export async function exportForClients(
   session: Session,
   store: PkiStore,

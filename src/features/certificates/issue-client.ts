@@ -41,7 +41,7 @@ export async function issueClient(
   if (leaf.clamped) printNote('the certificate expires with its CA, earlier than requested')
 }
 
-/** Finds the newest certificate of this client, even if its CA is no longer trusted: the renewed one keeps its subject and names. */
+/** Finds the client's newest certificate, even of a CA no longer trusted, as a renewal keeps its subject and names. */
 function lastOf(store: PkiStore, name: string): Certificate | undefined {
   const last = store.issued.findLast((leaf) => leaf.kind === 'client' && leaf.name === name)
   return last && store.load(last).certificate
@@ -66,8 +66,8 @@ export async function writeClientFiles(store: PkiStore, leaf: StoredLeaf, direct
 }
 
 /**
- * Refuses to issue a certificate for `days` if the controller's clock is far behind. This needs no connection to hosts: the certificates of
- * members start at a time that all hosts had reached.
+ * Refuses to issue a certificate for `days` if the controller's clock is far behind. This needs no connection to hosts:
+ * the certificates of members start at a time that all hosts had reached.
  */
 function refuseClockBehind(store: PkiStore, nowMs: number, days: number): void {
   const members = store.issued.filter(({ kind }) => kind !== 'client')

@@ -4,7 +4,7 @@ import type { Cluster } from '../../inventory/model.ts'
 import type { Session } from '../../session/session.ts'
 import { afterRun, excusedMachines, type AfterRunOptions } from '../../session/after-run.ts'
 
-/** The stage after a pause locks out every client that lacks its files. So a failed delivery keeps the operation paused. */
+/** A failed delivery keeps the operation paused, as the next stage locks out every client that lacks its files. */
 export class PauseDeliveries {
   readonly #options: AfterRunOptions
   #holding: readonly string[] = []

@@ -21,8 +21,8 @@ export interface PeerProof {
 }
 
 /**
- * Tests the peer certificate of each member with every other member, from its own host. Existing connections prove nothing, as they keep
- * the certificates with which they were opened.
+ * Tests the peer certificate of each member with every other member, from its own host. Existing connections prove
+ * nothing, as they keep the certificates with which they were opened.
  */
 export async function provePeers(
   { cluster, connections, signal }: Omit<ObserveContext, 'emit'>,

@@ -51,7 +51,10 @@ export async function proveRefused(
   }
 }
 
-/** Throws if no connection is possible. Waits for an answer, because TLS 1.3 rejects a client certificate only after the handshake. */
+/**
+ * Waits for an answer from the member, because TLS 1.3 rejects a client certificate only after the handshake. Throws if
+ * no connection is possible.
+ */
 async function isAnswered(
   { address, port }: Omit<Port, 'valid'>,
   host: Host,

@@ -11,8 +11,9 @@ import type { Session } from '../../session/session.ts'
 type Beside = Omit<ClusterChange, 'may'>
 
 /**
- * Verifies with TLS handshakes that every member serves its newest certificates and that the other members accept them. Restarts members
- * that still serve previous ones, if the user agrees. `beside` has the unfinished operation, which would otherwise refuse the restart.
+ * Verifies with TLS handshakes that every member serves its newest certificates and that the other members accept them.
+ * Restarts members that still serve previous ones, if the user agrees. `beside` has the unfinished operation, which
+ * would otherwise refuse the restart.
  */
 export async function proveCertificates(
   session: Session,

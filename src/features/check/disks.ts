@@ -20,8 +20,8 @@ export type DiskMeasured = { source: DiskCheck['source']; histograms: DiskHistog
 export const measuredS = 10
 
 /**
- * Reads running members before and after `meanwhile`. Hosts without a running member get a throwaway etcd, and so do those of
- * members that have written too little, unless `meanwhile` makes them write.
+ * Reads running members before and after `meanwhile`. Hosts without a running member get a throwaway etcd, and so do
+ * those of members that have written too little, unless `meanwhile` makes them write.
  */
 export async function measureDisks<T>(
   session: Session,

@@ -1,6 +1,9 @@
 import type { CheckJson, HostCheck } from './model.ts'
 
-/** From etcd's "Hardware recommendations". The IOPS are sequential ones: its example machines list concurrent ones, which fsync does not show. */
+/**
+ * The classes come from etcd's "Hardware recommendations". The IOPS here are sequential. The example machines in that
+ * document list concurrent IOPS, which fsync does not measure.
+ */
 const classes = [
   { name: 'small', cpus: 2, memoryGiB: 8, iops: 50, serves: 'up to 100 clients, 200 requests a second, 100 MB' },
   { name: 'medium', cpus: 4, memoryGiB: 16, iops: 50, serves: 'up to 500 clients, 1000 requests a second, 500 MB' },

@@ -26,7 +26,7 @@ import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
 type Size = LoadResult['size']
 
-/** Checks that the cluster can take the load, asks, and holds the locks so that no other command stops a member meanwhile. */
+/** Checks that the cluster can take the load, asks the user, and holds the locks so that no command stops a member. */
 export async function withLoad<T>(
   session: Session,
   observed: ObservedState,
@@ -75,7 +75,8 @@ export function loadProblems(cluster: Cluster, observed: ObservedState, size: Si
     // The inventory may have a larger quota than the running member.
     const running = on.process?.environment['ETCD_QUOTA_BACKEND_BYTES']
     const quota = quotaOf(status.quotaBytes?.toString() ?? running) ?? 0
-    // etcd cannot reuse free pages while a snapshot is read, so the whole file counts. The last tenth is for the real clients.
+    // etcd cannot reuse free pages while a snapshot is read, so the whole file counts. The last tenth is for the real
+    // clients.
     if (status.dbSizeBytes + growth > 0.9 * quota)
       return refusal(
         name,

@@ -8,8 +8,8 @@ import { changeInventoryFile, type Editing } from '../../session/inventory/edit.
 import type { Timing } from './model.ts'
 
 /**
- * etcd wants a heartbeat of about one round trip, and an election timeout of ten, up to 50 s. Less than its defaults would leave no time for
- * the disk. Steps of 50 ms give the same answer at the next measurement.
+ * etcd wants a heartbeat of about one round trip, and an election timeout of ten, up to 50 s. Less than its defaults
+ * would leave no time for the disk. Steps of 50 ms give the same answer at the next measurement.
  */
 export function timingFor(longestRoundTripMs: number): Timing {
   const heartbeatMs = Math.min(5000, Math.max(100, Math.ceil(longestRoundTripMs / 50) * 50))

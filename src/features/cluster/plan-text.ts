@@ -15,7 +15,7 @@ interface PlannedChange {
   takesDown?: string | undefined
 }
 
-/** Formats the changes that `up` would make. `inPki` lists the files that it would first create in `pki/` on the controller. */
+/** Formats the changes that `up` would make. `inPki` lists the files that it would first create in `pki/`. */
 export function planText(inPki: readonly string[], waves: readonly PlannedWave[], colors: Colors): string {
   if (waves.length + inPki.length === 0) return `${colors.green('✔')} Nothing to change: the hosts match the inventory.`
   const printDiffs = diffPrinter(colors)

@@ -27,7 +27,8 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
     const unfinished = await recordedOperation(session.state, observed)
     const known = unfinished && (await knownOperation(unfinished))
     const own = unfinished?.args['node']
-    // Only the unfinished operation may start the member that it adds or removes. Starting the others does not disturb it.
+    // Only the unfinished operation may start the member that it adds or removes. Starting the others does not disturb
+    // it.
     if (known === undefined || session.on?.has(String(own)) === true)
       refuse(session, checkUnfinished(unfinished, undefined, observed))
     const names = cluster.nodes.map(({ name }) => name).filter((name) => name !== own)

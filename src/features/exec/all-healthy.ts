@@ -5,7 +5,10 @@ import { isHealthy } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 import { hasTurn, phaseOf } from './marks.ts'
 
-/** Stricter than the quorum check, because a host may not survive its maintenance. Only the member whose turn it is may be down. */
+/**
+ * Only the member whose turn it is may be down. This is stricter than the quorum check, because a host may not survive
+ * its maintenance.
+ */
 export function checkAllHealthy({ nodes }: Cluster, observed: ObservedState): Problem[] {
   const unhealthy = nodes
     .map(({ name }) => name)

@@ -5,7 +5,7 @@ import { combineErrors } from '../../base/errors.ts'
 import type { NodeName } from '../../inventory/model.ts'
 import { contextOf, type Session } from '../../session/session.ts'
 
-/** Holds the lock of each host separately: one host loses its lock in a reboot, while the others keep other controllers out. */
+/** Locks each host separately. A host loses its lock in a reboot, while the other locks keep other controllers out. */
 export class LockedHosts {
   /** Its signal also aborts if a lock is lost unexpectedly. */
   readonly session: Session

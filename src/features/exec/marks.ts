@@ -10,7 +10,7 @@ import { shellFile } from '../../base/shell-file.ts'
 import { hostChange } from '../../steps/host-change.ts'
 import type { Job } from './rolling-job.ts'
 
-/** Nothing else on a host shows whether the command has run there, so each host keeps a mark with the ID of the run and its phase. */
+/** Each host keeps a mark with the run's ID and its phase, as nothing else shows whether the command has run there. */
 const phases = ['must-run', 'must-reboot', 'shutting-down', 'must-start', 'done'] as const
 export type Phase = (typeof phases)[number] | 'waits'
 

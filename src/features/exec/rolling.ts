@@ -87,7 +87,10 @@ function finishOf(): string {
   return suggest`exec --rolling --continue`
 }
 
-/** One host must not be able to choose a command for the others. A cancelled run needs no command, and remains a claim. */
+/**
+ * The user must type the command again, so that one host cannot choose a command for the others. Cancelling a run needs
+ * no command, and its record stays `claimed`.
+ */
 function confirmJob(claim: OperationRecord, typed: Job | undefined, options: RollingOptions): Verdict {
   if (options.abort === true) return { claimed: true }
   const { id, wordsSha256 } = claim.args

@@ -10,7 +10,7 @@ import { answerFailure } from '../../session/print-error.ts'
 import { cleanLine } from '../../ui/text.ts'
 import type { Connection, OutputStream, StreamEnd } from '../../host/host.ts'
 
-/** Runs a command on all hosts and prints their output. Returns the highest exit code, with 1 for an unreachable host. */
+/** Runs a command on all hosts and prints the output. Returns the highest exit code, with 1 for an unreachable host. */
 export async function runOnHosts(
   { cluster, connections, signal, write }: HostOutputSession,
   words: readonly string[],

@@ -100,7 +100,10 @@ async function takeTurn(run: Rolling, node: Node, desired: DesiredState, observe
 
 const afterCommand = { always: 'must-reboot', 'if-needed': 'may-reboot', never: 'must-start' } as const
 
-/** The cluster must not lack a member until the user returns. If the command has succeeded nowhere, as after a typo, no record is needed. */
+/**
+ * Starts the member again, so that the cluster does not lack it until the user returns. If the command has succeeded on
+ * no host, as after a typo, the operation record is not kept.
+ */
 async function afterFailure(run: Rolling, node: Node, before: ObservedState): Promise<void> {
   const { cluster, restarted } = run.hosts.session
   await run.hosts.apply([startChange(cluster, node, before)])

@@ -1,8 +1,8 @@
 import { commandTraits } from '../../engine/command-traits.ts'
 
 /**
- * Returns the command line for the history. etcd-deploy takes no secrets as arguments, but the words of `exec` and URLs are the user's, and
- * may hold some.
+ * Returns the command line for the history. etcd-deploy takes no secrets as arguments, but the words of `exec` and URLs
+ * are the user's, and may hold some.
  */
 export function commandLine(command: string, args: readonly string[]): string {
   const end = args.includes('--') ? args.indexOf('--') : args.length

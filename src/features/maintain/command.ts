@@ -42,7 +42,10 @@ export async function maintain(options: MaintainOptions): Promise<ExitCode> {
   return first.isOutdated ? (await withApplied(options)).code : first.code
 }
 
-/** Cron and the timers of 1.0 have no time limit. The first signal stops the run cleanly, and the second one immediately. */
+/**
+ * Limits the duration of the run, as cron and the timers of etcd-deploy 1.0 do not. The first signal stops the run
+ * cleanly, and the second one immediately.
+ */
 function limitTime(seconds: number): void {
   const stop = (): boolean => process.kill(process.pid, 'SIGTERM')
   setTimeout(() => {

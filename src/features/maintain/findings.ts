@@ -48,7 +48,10 @@ export function findingsOf(facts: Facts): MaintainFinding[] {
   ]
 }
 
-/** All that decides the exit code of `status`. Its other warnings, such as a slow disk, may stay for years, and would be reported every night. */
+/**
+ * Returns the findings that decide the exit code of `status`, and those in `alsoReported`. Other warnings, such as a
+ * slow disk, may last for years, and would be reported every night.
+ */
 function ofStatus({ status, sections, left }: Facts): MaintainFinding[] {
   const lines = problemLines(withoutDueDeliveries(withoutUncheckedPasswords(status), left), noColors, sections)
   const { notSeen } = status.drift
@@ -63,7 +66,10 @@ function ofStatus({ status, sections, left }: Facts): MaintainFinding[] {
   ]
 }
 
-/** A schedule needs no passwords of etcd's users, and should not have them. It still reports users that could not be read at all. */
+/**
+ * A scheduled run does not need the passwords of etcd's users, and should not have them. It still reports if the users
+ * could not be read at all.
+ */
 function withoutUncheckedPasswords(status: ClusterStatus): ClusterStatus {
   const { auth } = status
   return auth === undefined || auth.enabled === null ? status : { ...status, auth: { ...auth, notChecked: [] } }

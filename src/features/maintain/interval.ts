@@ -23,8 +23,8 @@ export const intervals = [
 ]
 
 /**
- * Returns the interval for certificates with this lifetime. A renewal is due at a third of it, and `status` warns at a quarter: two runs fit
- * in between, and eight before the expiry.
+ * Returns the interval for certificates with this lifetime. A renewal is due at a third of it, and `status` warns at a
+ * quarter: two runs fit in between, and eight before the expiry.
  */
 export function intervalFor(lifetimeS: number | null): number {
   return intervals.findLast((each) => each <= (lifetimeS ?? Infinity) / 24) ?? 10
@@ -35,7 +35,10 @@ export function isTooSlow(everyS: number, lifetimeS: number | null): boolean {
   return lifetimeS !== null && everyS > lifetimeS / 6
 }
 
-/** A run that hangs may hold the lock. A renewal is due eight intervals before the expiry, and a defragmentation needs minutes. */
+/**
+ * Returns the time limit of a run, because a run that hangs may hold the lock. The limit must allow minutes for a
+ * defragmentation, and a renewal has only eight intervals before the certificate expires.
+ */
 export function longestRunS(everyS: number): number {
   return Math.min(4 * units.h, Math.max(10 * units.m, 2 * everyS))
 }

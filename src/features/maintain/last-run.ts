@@ -42,7 +42,7 @@ export function newestRecord(cluster: Cluster, observed: ObservedState): RunReco
     .at(-1)
 }
 
-/** With a time far in the future, one host could hide for ever that the schedule has stopped. So any other record counts for more. */
+/** A record dated far in the future ranks last. Otherwise one host could hide for ever that the schedule stopped. */
 function rankOf({ lastRun, schedule }: RunRecord): number {
   const isAhead = [lastRun, schedule ?? lastRun].some(({ time }) => Date.parse(time) > Date.now() + dayS * 1000)
   return isAhead ? 0 : Date.parse(lastRun.time)

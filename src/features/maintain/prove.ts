@@ -5,7 +5,10 @@ import type { Session } from '../../session/session.ts'
 import { allSignedBy } from '../certificates/api.ts'
 import type { CurrentStatus } from '../status/api.ts'
 
-/** Throws unless this run has all that a renewal needs, months before the first one is due: logins, passphrases, a writable `pki/`. */
+/**
+ * Throws unless this run has everything that a renewal needs: logins, passphrases and a writable `pki/`. This shows a
+ * problem months before the first renewal is due.
+ */
 export async function proveAccess(
   { cluster }: Session,
   store: PkiStore,
@@ -31,7 +34,7 @@ export async function proveAccess(
   await store.proveKey()
 }
 
-/** Lets the program of `tls.signer` sign one certificate, whose key is not kept. Only that shows whether it finds its own secrets. */
+/** Lets the program of `tls.signer` sign a throwaway certificate, as only that proves that it finds its secrets. */
 export async function proveSigner({ cluster }: Session, store: PkiStore, { observed }: CurrentStatus): Promise<void> {
   const ca = store.signerCa()
   if (ca === undefined || store.signing.isByHand) return

@@ -144,7 +144,7 @@ export function runJoin(
   return runStages(amongMembers(session, name, observed), stages, options, { ...about, joins: name })
 }
 
-/** Reads from etcd's member list how far a node has joined: the operation record of an interrupted `member add` may be lost. */
+/** Reads the progress from etcd's member list, as the operation record of an interrupted `member add` may be lost. */
 export function joinProgress(
   cluster: Cluster,
   name: NodeName,

@@ -8,8 +8,8 @@ import { hostChange, memberFolders, stopped, without } from '../../steps/host-ch
 import { shellFile } from '../../base/shell-file.ts'
 
 /**
- * Renames the data of an earlier member on the new member's host, which could not start with it. Once etcd has the new member, the data is
- * its own and stays.
+ * Renames the data of an earlier member on the new member's host, which could not start with it. Once etcd has the new
+ * member, the data is its own and stays.
  */
 export const archiveFormerData: EtcdStep = {
   name: 'old data',

@@ -38,8 +38,9 @@ function additionOf(cluster: Cluster, operation: OperationRecord, observed: Obse
 
 export const recordedRemoval = {
   /**
-   * Another operation may be paused meanwhile. During a CA rotation, the removal still updates the files of the other members from `pki/`.
-   * During a change of addresses, of TLS or of the release, only that operation may change them, so the last stage is omitted.
+   * Another operation may be paused meanwhile. During a CA rotation, the removal still updates the files of the other
+   * members from `pki/`. During a change of addresses, of TLS or of the release, only that operation may change them,
+   * so the last stage is omitted.
    */
   stages: async (record) => {
     const leaves = leaverRecorded(record)

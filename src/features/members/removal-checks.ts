@@ -17,8 +17,8 @@ export function removing(leaves: RemovedMember): ClusterChange {
 }
 
 /**
- * Runs again before every change, because the health of the other members may have changed. Problems on the member's own host are only
- * warnings.
+ * Runs again before every change, because the health of the other members may have changed. Problems on the member's
+ * own host are only warnings.
  */
 export function leavingProblems(cluster: Cluster, removed: RemovedMember, observed: ObservedState): Problem[] {
   const { id, name, node } = removed

@@ -33,8 +33,8 @@ export function goneTarget(cluster: Cluster, member: EndedMember): Map<NodeName,
 }
 
 /**
- * Stops a member that `recover` has left out, and renames its data. Neither needs the present cluster, so this also works during an
- * unfinished operation. Returns false if the word means another member.
+ * Stops a member that `recover` has left out, and renames its data. Neither needs the present cluster, so this also
+ * works during an unfinished operation. Returns false if the word means another member.
  */
 export async function removeGone(whole: Session, word: string): Promise<boolean> {
   const { cluster, emit } = whole

@@ -8,7 +8,10 @@ import { nextWave } from '../../engine/plan.ts'
 import { removedHostProblems } from './removed-host.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 
-/** Puts the removal of the old member before the stages of the new one. Until it has left, its state must not count for the new one. */
+/**
+ * Puts the removal of the old member before the stages of the new one. Those count as reached only after the removal,
+ * so that the old member's state is not mistaken for the new one's.
+ */
 export function afterRemoval(id: string, joining: readonly EtcdStage[]): EtcdStage[] {
   const left = removeMember(id)
   return [
@@ -88,7 +91,7 @@ function isOut({ leaves }: DesiredState, observed: ObservedState): boolean {
   return leaves !== undefined && isRemoved(leaves.id, observed)
 }
 
-/** Limits steps of `down` to the host of the removed member, once it has left the cluster and if no other member uses the host. */
+/** Limits steps of `down` to the removed member's host, once the member has left and if no other uses the host. */
 export function onRemovedHost(steps: readonly EtcdStep[]): EtcdStep[] {
   return steps.map((step) => ({
     ...step,

@@ -40,7 +40,7 @@ import type { Left } from '../../pki/state.ts'
 
 const operationName = 'member remove'
 
-/** Removes a member permanently and cleans up its host. If the host is unreachable, the same command cleans it up later. */
+/** Removes a member permanently and cleans up its host. The same command cleans up an unreachable host later. */
 export function memberRemove(word: string, options: OperationOptions): Promise<ExitCode> {
   const reachAlso = async (local: LocalCluster) => {
     const { cluster } = local
@@ -80,7 +80,10 @@ export function memberRemove(word: string, options: OperationOptions): Promise<E
   return withSession({ command: operationName, reachAlso }, options, work)
 }
 
-/** The word on the command line must mean the member of the claim. Its host, with the SSH options, comes from the inventory or `pki/`. */
+/**
+ * The command line must name the same member as the record on the hosts. The member's host and its SSH options are
+ * taken from the inventory or `pki/`.
+ */
 async function confirmRemoval(
   { cluster, state }: Session,
   word: string,
@@ -138,7 +141,8 @@ async function planOf(
     snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum', leaving: target.name },
     editInventory: async (keep) => {
       const edited = await editInventory(whole, target, { observed, own, wasClaimed }, keep)
-      // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the end.
+      // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the
+      // end.
       await addPendingCleanup(session, target)
       return { ...edited, cluster: withoutNode(session.cluster, target.name) }
     },

@@ -10,8 +10,8 @@ import type { ObservedState } from '../../observe/state.ts'
 import type { RemovedMember } from '../../desired/state.ts'
 
 /**
- * Finds the member that the command line names: a node, a member that only etcd lists (by name or ID), or a removed member whose host still
- * needs a cleanup.
+ * Finds the member that the command line names: a node, a member that only etcd lists (by name or ID), or a removed
+ * member whose host still needs a cleanup.
  */
 export function leaverNamed(
   cluster: Cluster,
@@ -32,15 +32,16 @@ export function leaverNamed(
 }
 
 /**
- * The member that the command line names, by its node, its name in etcd or its ID. Throws if several can be meant: no command may pick one of
- * them by itself. Undefined: etcd has no such member, or no member reports the list.
+ * The member that the command line names, by its node, its name in etcd or its ID. Throws if several can be meant: no
+ * command may pick one of them by itself. Undefined: etcd has no such member, or no member reports the list.
  */
 export function memberNamed(cluster: Cluster, word: string, observed: ObservedState): MemberEntry | undefined {
   const members = memberList(observed) ?? []
   const named = members.filter(({ name }) => name === plainWord(word) && word !== '')
   const isNode = cluster.nodes.some(({ name }) => name === word)
   if (!isNode && named.length === 0) return members.find(({ id }) => isId(id, word))
-  // This check finds more than equal names: a host with a copy of another member's data gives that member its own name in etcd.
+  // This check finds more than equal names: a host with a copy of another member's data gives that member its own name
+  // in etcd.
   const [unclear] = isNode ? nodeIdentityProblems(cluster, word, observed) : []
   if (unclear !== undefined) throw unclear.error
   if (named.length > 1) throw namesakes(word, named)
@@ -51,7 +52,7 @@ function removedMemberOf({ node, memberId }: Left): RemovedMember {
   return { name: node.name, id: memberId, node }
 }
 
-/** Reads the member from the operation record, so that a run can resume after the node was removed from the inventory. */
+/** Reads the member from the operation record, so that a run can resume after the node has left the inventory. */
 export function leaverRecorded({ args }: Pick<OperationRecord, 'args'>): RemovedMember | undefined {
   const { node: name, id, host } = args
   if (typeof name !== 'string' || typeof id !== 'string') return undefined

@@ -187,7 +187,10 @@ function moved(cluster: Cluster, moves: readonly Move[]): Cluster {
   return { ...cluster, nodes }
 }
 
-/** Prints how to clean up the old host, which may be dead or still running. If the new host also has the old address, they are the same. */
+/**
+ * Prints how to clean up the old host, which may be dead or still running. If the new host also has the old address, it
+ * is the same host, and nothing is printed.
+ */
 export function warnOfOldHost(
   { cluster, emit }: Pick<Session, 'cluster' | 'emit'>,
   [move]: readonly Move[],

@@ -4,9 +4,9 @@ import type { NodeName } from '../../inventory/model.ts'
 import type { Move } from '../../inventory/move.ts'
 
 /**
- * What remains of an unfinished operation after the permanent loss of one member's host. The operation is paused while that member is
- * removed. `nothing`: the operation was only about that member. `in the way`: it adds or removes another member, and must be finished
- * first.
+ * What remains of an unfinished operation after the permanent loss of one member's host. The operation is paused while
+ * that member is removed. `nothing`: the operation was only about that member. `in the way`: it adds or removes another
+ * member, and must be finished first.
  */
 export function withoutMember(operation: OperationRecord, name: NodeName): OperationRecord | 'nothing' | 'in the way' {
   const { node, moves } = operation.args

@@ -6,7 +6,7 @@ import type { Cluster } from '../../inventory/model.ts'
 import { limitsMs } from '../../observe/disk/latency.ts'
 import { queriesOf } from './queries.ts'
 
-/** A dashboard in Grafana's JSON model. Its data source is a variable, so that it can be imported and provisioned without an edit. */
+/** Returns Grafana's JSON model. The data source is a variable, so importing or provisioning it needs no edit. */
 export function dashboardOf(cluster: Cluster) {
   const datasource = { type: 'prometheus', uid: '${datasource}' }
   return {

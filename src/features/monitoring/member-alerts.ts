@@ -8,8 +8,8 @@ import { duration, member, share, type Alert } from './alert.ts'
 import { queriesOf } from './queries.ts'
 
 /**
- * Alerts from etcd's own metrics. Except for etcdPeerLinkDown, their names, durations and ideas are those of the mixin of the etcd authors
- * (etcd-io/etcd, contrib/mixin, Apache-2.0), so that runbooks for it apply.
+ * Alerts from etcd's own metrics. Except for etcdPeerLinkDown, their names, durations and ideas are those of the mixin
+ * of the etcd authors (etcd-io/etcd, contrib/mixin, Apache-2.0), so that runbooks for it apply.
  */
 export function memberAlerts(cluster: Cluster): Alert[] {
   return [
@@ -64,8 +64,9 @@ function overall(operator: string, query: string): string {
 }
 
 /**
- * `etcd_network_active_peers` proves nothing alone: it stays 0 after a short break, and 1 while an old connection outlives a new firewall rule.
- * But a member's two probers record a round trip every 5 s while they fail, and otherwise every 30 s (rafthttp/probing_status.go).
+ * `etcd_network_active_peers` proves nothing alone: it stays 0 after a short break, and 1 while an old connection
+ * outlives a new firewall rule. But a member's two probers record a round trip every 5 s while they fail, and otherwise
+ * every 30 s (rafthttp/probing_status.go).
  */
 function linkAlert(cluster: Cluster): Alert {
   const { of } = queriesOf(cluster)

@@ -22,7 +22,10 @@ export function queriesOf({ name }: Pick<Cluster, 'name'>) {
     requests: requests(),
     failedRequests: requests(`grpc_code=~"${serverErrors.join('|')}"`),
     certificateLeft: `${of('etcd_deploy_certificate_expiry_timestamp_seconds')} - time()`,
-    /** Both the controller and the hosts report backups, and either is enough. A host with a wrong clock must not silence the alerts. */
+    /**
+     * A backup counts if either the controller or a host reports it. Times in the future are ignored, so that a host
+     * with a wrong clock cannot silence the alerts.
+     */
     lastBackup: (kind: 'saved' | 'copied' | 'tested', what: 'backup' | 'journal' = 'backup'): string =>
       `max by (etcd_cluster) ((${['', 'host_'].map((from) => of(`etcd_deploy_${from}${what}_timestamp_seconds`, `kind="${kind}"`)).join(' or ')}) < time() + 900)`,
   }

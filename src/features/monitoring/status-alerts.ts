@@ -58,7 +58,10 @@ export function statusAlerts(cluster: Cluster): Alert[] {
   ]
 }
 
-/** The metrics exist only after a run of `maintain`. Their age is measured from the reading, which may be minutes old itself. */
+/**
+ * These metrics exist only after a run of `maintain`. The age of that run is measured from the time at which `status`
+ * read it, which may itself be minutes ago.
+ */
 function maintainAlerts(cluster: Cluster): Alert[] {
   const { of } = queriesOf(cluster)
   const age = `${of('etcd_deploy_status_timestamp_seconds')} - ${of('etcd_deploy_maintain_timestamp_seconds')}`

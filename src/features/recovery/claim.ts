@@ -7,7 +7,10 @@ import { recoverName } from './operation-names.ts'
 
 const backupName = /^\d{4}-\d\d-\d\dT[\w.:-]{1,200}$/
 
-/** A claim names the chosen data only by its checksum, or by its place on a host. Files of the controller and edits are dropped. */
+/**
+ * A record that only hosts have may name the chosen data only by its checksum or by its place on a host. Its files on
+ * the controller and its edits are dropped.
+ */
 export function restorationClaim(name: string) {
   return claimRules(argumentsOf, (args) => {
     const gone = args.gone.length > 0 && words`--gone ${[...new Set(args.gone.map((each) => each.name))].join(',')}`
@@ -22,7 +25,7 @@ interface Chosen {
   onHost?: { host: string } | undefined
 }
 
-/** The backup or the node that has the data of a recovery. Returns undefined if only a file of the controller has it. */
+/** Returns the backup or node that has the recovery's data, or undefined if only a file on the controller has it. */
 export function sourceWord({ survivors, source, onHost }: Chosen): string | undefined {
   const parts = source?.label.split(/[ ,]/) ?? []
   return parts.find((word) => backupName.test(word)) ?? onHost?.host ?? parts.find((word) => survivors.includes(word))
@@ -63,7 +66,10 @@ function argumentsOf(is: Values, cluster: Cluster) {
   })
 }
 
-/** A host must not make another one restore, and so hand over, any other file than a database or a backup of this cluster. */
+/**
+ * Accepts only a database or a backup of this cluster. Otherwise one host could make another host restore, and thereby
+ * disclose, any other file.
+ */
 function isOwnData(cluster: Cluster, { host, path }: { host: string; path: string }): boolean {
   const isListed = cluster.nodes.some(({ name }) => name === host)
   const [, data] = /^(.*)\/member(?:\.[\w.-]+)?\/(?:snap\/db|upload-[\da-f]+\.db)$/.exec(path) ?? []

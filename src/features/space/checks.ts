@@ -9,7 +9,10 @@ import { bytesText } from '../../ui/units.ts'
 import { databasesOf, type Database } from './databases.ts'
 import { defragTool } from './steps.ts'
 
-/** etcdctl would clear CORRUPT together with NOSPACE, and a compaction deletes revisions that may show which member is right. */
+/**
+ * Refuses to reclaim space during the alarm CORRUPT. etcdctl would clear it together with NOSPACE, and a compaction
+ * deletes revisions that may show which member has the correct data.
+ */
 export function checkNotCorrupt(observed: ObservedState): Problem[] {
   if (!activeAlarms(observed).some(({ kind }) => kind === 'CORRUPT')) return []
   return refusal({
@@ -32,8 +35,8 @@ export function checkHasQuorum(cluster: Cluster, observed: ObservedState): Probl
 }
 
 /**
- * A defragmentation writes a second copy of the data, and etcd needs room for two more files of its log. `inUseBytes`: the least that a
- * compaction may leave.
+ * A defragmentation writes a second copy of the data, and etcd needs room for two more files of its log. `inUseBytes`:
+ * the least that a compaction may leave.
  */
 export function checkDefrag(cluster: Cluster, name: NodeName, observed: ObservedState, inUseBytes?: number): Problem[] {
   const on = reached(observed, name)
@@ -57,7 +60,10 @@ export function checkDefrag(cluster: Cluster, name: NodeName, observed: Observed
   })
 }
 
-/** `wasFull`: the files of these members may be at the quota, or reach it when they repeat the writes that they have missed. */
+/**
+ * Warns of members whose databases were left out. `wasFull` means that their files may be at the quota, or may reach it
+ * when the members apply the writes that they have missed.
+ */
 export function leftOutProblems(
   { nodes }: Cluster,
   databases: readonly Pick<Database, 'name'>[],

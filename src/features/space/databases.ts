@@ -47,15 +47,15 @@ export function isFull(database: Database): boolean {
 }
 
 /**
- * A few small writes could raise the alarm again. Each write copies a whole page of the file, which can hold four values of the largest size,
- * and the old copies stay in use for two more commits.
+ * A few small writes could raise the alarm again. Each write copies a whole page of the file, which can hold four
+ * values of the largest size, and the old copies stay in use for two more commits.
  */
 export function isTight(database: Database): boolean {
   const { sizeBytes, quotaBytes, maxRequestBytes = 1.5 * 2 ** 20 } = database
   return isFull(database) || quotaBytes - sizeBytes < Math.min(12 * maxRequestBytes, quotaBytes / 2)
 }
 
-/** Whether a defragmentation gains enough to take the member out of service. etcd also reuses free space without one. */
+/** Returns true if a defragmentation is worth the member's downtime. etcd reuses free space even without one. */
 export function defragPays(database: Database): boolean {
   // Before 3.5, only a write updates the part in use, and a full cluster accepts none.
   if (isFull(database) && !atLeast(database.version, '3.5')) return true

@@ -7,8 +7,9 @@ export interface Defrag {
 }
 
 /**
- * Chooses the next defragmentation after those that this run has `done`. Clients leave a stopped member at once, but wait for a serving
- * one (etcd-io/etcd#16278). So a member keeps serving only if the quorum needs its vote, or if stopping has proved useless.
+ * Chooses the next defragmentation after those that this run has `done`. Clients leave a stopped member at once, but
+ * wait for a serving one (etcd-io/etcd#16278). So a member keeps serving only if the quorum needs its vote, or if
+ * stopping has proved useless.
  */
 export function nextDefrag(
   databases: readonly Database[],
@@ -26,7 +27,7 @@ export function nextDefrag(
   return { ...database, way: keepsServing && isSafeWhileServing(database.version) ? 'serving' : 'stopped' }
 }
 
-/** A member that has missed too many writes while it was stopped gets the file of the leader, with all its free space. */
+/** A member that has missed too many writes while it was stopped gets the leader's file, with all its free space. */
 export function stillFragmented(databases: readonly Database[], done: readonly Defrag[]): Database[] {
   return databases.filter((each) => done.some(({ name }) => name === each.name) && hasMuchFree(each))
 }

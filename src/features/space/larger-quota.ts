@@ -11,7 +11,10 @@ import type { Session } from '../../session/session.ts'
 import { bytesText } from '../../ui/units.ts'
 import { isFull, isTight, type Database } from './databases.ts'
 
-/** Offers a quota with room for the `full` databases. Returns the cluster of the edited inventory, or throws the other ways out. */
+/**
+ * Offers a quota that is large enough for the `full` databases. Returns the cluster of the edited inventory, or throws
+ * an error that lists the alternatives.
+ */
 export async function offerLargerQuota(session: Session, full: readonly Database[]): Promise<Cluster> {
   const { cluster, ask } = session
   const hasRoom = ({ nodes }: Cluster): boolean =>

@@ -26,7 +26,7 @@ import { saveJournal } from '../journal/api.ts'
 import { awaitStarting, compact, defragment, defragsIn, disarm, shrinkStopped, type Finished } from './steps.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 
-/** Compacts, defragments and clears the alarm NOSPACE. It needs no operation record, as the members show what is left to do. */
+/** Compacts, defragments and clears NOSPACE. No operation record is needed, as the members show the remaining work. */
 export function reclaim(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'space --reclaim' }, options, async (whole) => {
     const before = await observeSettled(whole)
@@ -40,7 +40,8 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
     const run = { session, options, before, change: await besideOperation(session, before) }
     refuse(session, [...checkNotCorrupt(before), ...checkHasQuorum(cluster, before)])
     const compactor = await observeCompactor(session, before)
-    // A full cluster is always compacted: kube-apiserver must write a key first, and etcd would wait until its retention has passed.
+    // A full cluster is always compacted: kube-apiserver must write a key first, and etcd would wait until its
+    // retention has passed.
     const compacts = isOutOfSpace(before) || (compactor !== 'etcd' && compactor !== 'kube-apiserver')
     await checkBeforeCompaction(run, compacts)
     if (!compacts)
@@ -66,7 +67,10 @@ export function reclaim(options: ChangeOptions): Promise<ExitCode> {
   })
 }
 
-/** A compaction cannot be undone, and only it shows how much a member gains. So this checks all members that may gain enough. */
+/**
+ * Checks every member that might be worth defragmenting, because only the compaction shows how much space a member
+ * gains, and a compaction cannot be undone.
+ */
 async function checkBeforeCompaction({ session, options, before }: Reclaiming, compacts: boolean): Promise<void> {
   const inUseBytes = compacts ? 0 : undefined
   const names = healthyDatabases(before)
@@ -79,7 +83,10 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
   await confirmQuorumImpact(session, options, { names, why: 'to defragment it' }, before)
 }
 
-/** These operations may be paused for long, or cannot be finished while an alarm is active. Restarts do not disturb them. */
+/**
+ * Allows the run during unfinished operations that restarts do not disturb. These may be paused for a long time, or
+ * cannot be finished while an alarm is active.
+ */
 async function besideOperation(session: Session, observed: ObservedState): Promise<ClusterChange> {
   const unfinished = await recordedOperation(session.state, observed)
   const beside = unfinished && (await certificatesBeside(unfinished))
@@ -139,7 +146,7 @@ async function clearAlarm(run: Reclaiming, observed: ObservedState): Promise<Obs
   })
 }
 
-/** Returns undefined if the quota stays as it is. As long as some room is left, the writes do not depend on a larger one. */
+/** Returns undefined if the quota stays unchanged. Writes need no larger quota as long as some space is left. */
 async function withLargerQuota(session: Session, tight: readonly Database[]): Promise<Session['cluster'] | undefined> {
   if (tight.length === 0) return undefined
   try {

@@ -18,8 +18,8 @@ export interface Keys {
 }
 
 /**
- * Checks before the compaction that each disk has room for the defragmentation after it. Only if a disk is too small for the data with its
- * history, this reads the present keys to see how much of it stays.
+ * Checks before the compaction that each disk has room for the defragmentation after it. Only if a disk is too small
+ * for the data with its history, this reads the present keys to see how much of it stays.
  */
 export async function checkRoom(session: Session, observed: ObservedState): Promise<Problem[]> {
   const { cluster } = session

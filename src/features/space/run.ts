@@ -31,7 +31,10 @@ export function onRunning(run: Reclaiming, stepsByStage: StepsByStage): Promise<
   )
 }
 
-/** A failure is only a warning, because the member may be stopped for that very reason. Returns the last state that was read. */
+/**
+ * Applies steps to stopped members, and returns the last observed state. A failure is only a warning, because its cause
+ * may be the reason why the member is stopped.
+ */
 export async function onStopped(
   run: Reclaiming,
   names: readonly NodeName[],

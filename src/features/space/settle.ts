@@ -11,8 +11,8 @@ import { runs } from '../../steps/stop.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
 
 /**
- * Reads the hosts once they are idle, and gives running members some time to become healthy. A defragmentation outlives an interrupted
- * run, and until its end the checks would take the member for a broken one.
+ * Reads the hosts once they are idle, and gives running members some time to become healthy. A defragmentation outlives
+ * an interrupted run, and until its end the checks would take the member for a broken one.
  */
 export async function observeSettled(session: Session): Promise<ObservedState> {
   for (let readingsLeft = 8; ; readingsLeft--) {

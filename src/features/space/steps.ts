@@ -131,7 +131,7 @@ function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, o
   }
 }
 
-/** The program that defragments the file of a stopped member. An adopted 3.5 may lack etcdutl, and its etcdctl can still do it. */
+/** Returns the program that defragments a stopped member. An adopted 3.5 may lack etcdutl, but its etcdctl works. */
 export function defragTool(cluster: Cluster, version: string): string {
   return layoutOf(cluster)[atLeast(version, '3.6') ? 'etcdutl' : 'etcdctl']
 }

@@ -25,7 +25,7 @@ export function digestsOf(files: Files): Digests {
   return Object.fromEntries([...files].map(([path, bytes]) => [path, digestOf(bytes)]))
 }
 
-/** The revision of `pki/` that has published this file. Undefined for files that can change, such as the key for login tokens. */
+/** Returns the revision of `pki/` that published a file, or undefined if the file can change, like the token key. */
 export function revisionIn(path: string): number | undefined {
   const digits = /^pki\/(\d+)\//.exec(path)?.[1]
   return digits === undefined ? undefined : Number(digits)

@@ -17,7 +17,10 @@ export interface Lineage extends Entry {
   identity?: string
 }
 
-/** Limits the size of a state. A state of the same identity that is older than all of these ancestors counts as one of them. */
+/**
+ * Limits the number of ancestors that a state lists, and thereby its size. A state that has the same identity and is
+ * older than all listed ancestors counts as an ancestor too.
+ */
 export const longestHistory = 1000
 
 /** Whether the state has this ID, or an ancestor with it. */
@@ -25,7 +28,7 @@ export function includes({ id, history }: Lineage, other: string): boolean {
   return id === other || history.some((each) => each.id === other)
 }
 
-/** A name and a passphrase can be used again. So only the identity, or a state in both histories, shows that two are of one cluster. */
+/** Names and passphrases can be reused, so only the identity or a state in both histories proves the same cluster. */
 export function isSameCluster(one: Lineage, other: Lineage): boolean {
   if (hasSameIdentity(one, other)) return true
   const ids = new Set([one, ...one.history].map(({ id }) => id))

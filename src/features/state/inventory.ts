@@ -24,7 +24,9 @@ export interface WrittenInventory {
 export interface AppliedInventory extends WrittenInventory {
   by: string
   at: string
-  /** The digests of the inventories that were applied before, by which a new directory finds out that its file is old. */
+  /**
+   * The digests of the inventories that were applied before, by which a new directory finds out that its file is old.
+   */
   earlier?: readonly string[]
 }
 
@@ -64,7 +66,10 @@ export function caIn(path: string): string | undefined {
   }
 }
 
-/** The values without logins and sources of secrets. Controllers have stored the digest of this text, so it must not change. */
+/**
+ * The values without logins and sources of secrets. Controllers have stored the digest of this text, so it must not
+ * change.
+ */
 export function meaningText({ value }: Pick<WrittenInventory, 'value'>): string {
   const { ssh: _, binaries: __, state: ___, ...rest } = value
   const { pki: ____, ...tls } = (rest['tls'] ?? {}) as Record<string, unknown>

@@ -119,7 +119,10 @@ function roleOf({ status, entry, host }: MemberReading, term: bigint | undefined
   return status === undefined && entry === undefined && host?.process === undefined ? null : 'voter'
 }
 
-/** Counts the voters in the member list, or, if the list is unknown, the members in `pki/` or the nodes that are not known to be learners. */
+/**
+ * Counts the voters in the member list. If the list is unknown, it counts the members in `pki/` or the nodes that are
+ * not known to be learners.
+ */
 function quorumStatus(
   judged: readonly { member: MemberReading; verdict: Judged }[],
   recorded: readonly string[] = [],
@@ -159,7 +162,7 @@ function numberOrNull(value: bigint | undefined): number | null {
   return value === undefined ? null : Number(value)
 }
 
-/** Returns 1 if something is broken, and 4 if there is only drift, an unfinished operation, or something else that needs attention. */
+/** Returns 1 if something is broken, and 4 if it only needs attention, such as drift or an unfinished operation. */
 function exitCodeFor(
   status: Omit<ClusterStatus, 'exitCode'>,
   sections: readonly StatusSection[],

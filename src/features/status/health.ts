@@ -51,7 +51,8 @@ export function votes({ health }: Pick<Judged, 'health'>): boolean {
 
 function serves({ host, elsewhere, status, clusterAlarmed, entry }: MemberReading): boolean {
   if (host?.etcd?.healthy === true || elsewhere?.healthy === true) return true
-  // A learner rejects the read of `endpoint health`, and an alarm fails it on all members. Then a known leader is sufficient.
+  // A learner rejects the read of `endpoint health`, and an alarm fails it on all members. Then a known leader is
+  // sufficient.
   const isLearner = status?.isLearner === true || entry?.isLearner === true
   return (clusterAlarmed || isLearner) && status?.leader !== undefined
 }

@@ -5,8 +5,8 @@ import type { BrokenLink, MemberStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'
 
 /**
- * Returns the connections from a member to its peers. If one is down, the peer may still be able to connect to the member. Then both are
- * healthy in etcd.
+ * Returns the connections from a member to its peers. If one is down, the peer may still be able to connect to the
+ * member. Then both are healthy in etcd.
  */
 export function links(
   { cluster, rejected = [] }: Pick<StatusReading, 'cluster' | 'rejected'>,
@@ -15,12 +15,13 @@ export function links(
 ): Pick<MemberStatus, 'links' | 'linksNotSeen'> {
   const { metrics, status } = member
   if (metrics === undefined) return { links: null, linksNotSeen: member.metricsNotSeen }
-  // The metric is missing in old versions, but also if all connections fail. Only the version distinguishes the two cases.
+  // The metric is missing in old versions, but also if all connections fail. Only the version distinguishes the two
+  // cases.
   if (metrics.activePeers.size === 0 && (status === undefined || !atLeast(status.version, '3.4')))
     return { links: null, linksNotSeen: `etcd ${status?.version ?? ''} has no metric for them` }
   const others = all.filter(({ entry }) => entry !== undefined && entry.id !== member.entry?.id)
-  // After a short break, etcd counts a peer as inactive until it connects to it again, although the other connections work.
-  // But a peer may take 10 s to reject a connection, which then looks like a working one.
+  // After a short break, etcd counts a peer as inactive until it connects to it again, although the other connections
+  // work. But a peer may take 10 s to reject a connection, which then looks like a working one.
   const isRejected = rejected.some((each) => each.member === member.name)
   const up = ({ entry }: MemberReading): boolean =>
     (metrics.activePeers.get(entry?.id ?? '') ?? 0) > 0 ||

@@ -1,7 +1,7 @@
 import type { ClusterStatus } from './model.ts'
 import { unixSeconds, type Metric, type Sample, type StatusSection } from '../../session/status-section.ts'
 
-/** The facts for which etcd has no metrics, in the text format of Prometheus. A value that could not be read has no line. */
+/** Formats the facts that etcd's metrics lack as Prometheus text. A value that could not be read gets no line. */
 export function metricsText(clusters: readonly ClusterStatus[], sections: readonly StatusSection[]): string {
   return [...ownMetrics, expiryMetric(sections), ...sections.flatMap(({ metrics = [] }) => metrics)]
     .flatMap(({ name, help, samples }) => {

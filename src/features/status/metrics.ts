@@ -9,7 +9,7 @@ import { readStatus } from './read.ts'
 import { machineContext } from '../../session/machines.ts'
 import { loadSections, readMachines } from './sections.ts'
 
-/** Succeeds also for a broken cluster. Otherwise `… > new && mv new etcd.prom` would drop exactly the metrics that matter. */
+/** Succeeds even for a broken cluster. Otherwise `… > new && mv new etcd.prom` would drop the metrics that matter. */
 export function statusMetrics(options: CommonOptions): Promise<ExitCode> {
   const silentUnlessChanging = options.verbose !== true
   return withSession({ command: 'status', stdout: 'answer', silentUnlessChanging }, options, async (session) => {

@@ -10,8 +10,8 @@ import type { CertificateDue, CertificateRequestStatus } from '../certificates/a
 import type { JournalStatus } from '../journal/api.ts'
 
 /**
- * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time. `v` increases with
- * incompatible changes.
+ * The object that `etcd-deploy status --json` prints. `null` always means unknown. New keys may be added at any time.
+ * `v` increases with incompatible changes.
  */
 export interface ClusterStatus extends SectionsJson {
   v: 1
@@ -50,14 +50,17 @@ export interface ClusterStatus extends SectionsJson {
     /** This finding makes the exit code 4. */
     needsAttention?: true
   }[]
-  /** Also the exit code: 0 healthy, 1 something is broken, 4 drift, an unfinished operation, an expiring certificate, a full disk or a problem with backups. */
+  /**
+   * The exit code of the command. 0 means healthy, and 1 that something is broken. 4 means drift, an unfinished
+   * operation, an expiring certificate, a full disk or a problem with backups.
+   */
   exitCode: 0 | 1 | 4
 }
 
 /** The keys that the sections of features add. */
 export interface SectionsJson {
   certificatesDue: CertificateDue[]
-  /** Certificates that wait for a person to sign them. Absent if there are none, or if this controller has no `pki/`. */
+  /** Certificates that wait for a person to sign them. Absent if there are none or this controller has no `pki/`. */
   certificateRequests?: CertificateRequestStatus[]
   /** The client certificates on their machines. Absent if no client has `deliver`. */
   deliveries?: DeliveryStatus[]
@@ -110,9 +113,9 @@ export interface MemberStatus extends Suggesting {
 }
 
 /**
- * `healthy`: serves reads and writes. `alarm`: counts for the quorum, but its alarm stops writes. `unhealthy`: runs, but does not serve.
- * `starting`: waits for its peers. `stopped`: does not run. `unreachable`: answers neither on its host nor to another member.
- * `absent`: in the inventory, but not a member of the cluster.
+ * `healthy`: serves reads and writes. `alarm`: counts for the quorum, but its alarm stops writes. `unhealthy`: runs,
+ * but does not serve. `starting`: waits for its peers. `stopped`: does not run. `unreachable`: answers neither on its
+ * host nor to another member. `absent`: in the inventory, but not a member of the cluster.
  */
 export type Health = 'healthy' | 'alarm' | 'unhealthy' | 'starting' | 'stopped' | 'unreachable' | 'absent'
 

@@ -39,8 +39,9 @@ import { readSections, type SectionReadings } from './sections.ts'
 import { isTooLateToAbort } from './operation.ts'
 
 /**
- * Reads the hosts and the ports of all members in parallel, then asks one healthy member for cluster-wide data. It changes nothing. With
- * `reveal`, it also connects to the hosts of members of removed clusters, which may no longer be in the inventory.
+ * Reads the hosts and the ports of all members in parallel, then asks one healthy member for cluster-wide data. It
+ * changes nothing. With `reveal`, it also connects to the hosts of members of removed clusters, which may no longer be
+ * in the inventory.
  */
 export async function readStatus(
   session: ObserveContext & { state: StoredState; reveal?: RevealSecret },
@@ -56,7 +57,8 @@ export async function readStatus(
     session.state.record.read(),
     readMachines(),
   ])
-  // Returned hosts may have a leader of their own, beside which the present members would look outdated. They count as ended members.
+  // Returned hosts may have a leader of their own, beside which the present members would look outdated. They count as
+  // ended members.
   const returned = returnedNodes(session.cluster, first, pki)
   const nodes = session.cluster.nodes.filter((node) => !returned.includes(node))
   if (returned.length > 0 && nodes.length > 0) {
@@ -135,7 +137,7 @@ export async function readStatus(
   }
 }
 
-/** The status does without a `pki/` that cannot be opened, but says why: otherwise a good copy would look incomplete. */
+/** If `pki/` cannot be opened, `status` continues but reports why. Otherwise a good copy would look incomplete. */
 async function readPki(state: StoredState): Promise<{ pki: PkiStore | undefined; ofPki: StatusWarning[] }> {
   try {
     return { pki: await state.openPki(), ofPki: [] }
@@ -203,7 +205,7 @@ export async function readJournals(
   return new Map((await Promise.all(read)).flat())
 }
 
-/** Keeps the lines since the last start, and those of the start before if it failed. Older lines may name a cause that is gone. */
+/** Keeps the lines of the last start, and of the previous one if it failed. Older lines may name an outdated cause. */
 export function lastStarts(journal: string): string {
   const starts = journal.split(/^(?=Starting .*etcd member )/m)
   const [before = '', last = ''] = starts.slice(-2)

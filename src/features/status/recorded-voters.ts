@@ -4,8 +4,8 @@ import { isHealthy, memberList } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 
 /**
- * Without quorum, etcd lists no members, and the inventory may have the new hosts for `recover` already. Then this function returns the
- * names of the members according to `pki/`.
+ * Without quorum, etcd lists no members, and the inventory may have the new hosts for `recover` already. Then this
+ * function returns the names of the members according to `pki/`.
  */
 export function recordedVoters(
   cluster: Cluster,

@@ -3,7 +3,7 @@ import { defaultOf, flagIn } from '../../etcd/settings/flag-defaults.ts'
 import { flags } from '../../etcd/settings/flags.ts'
 import type { Cluster } from '../../inventory/model.ts'
 
-/** One line for each default that changes on this way, unless the inventory of the new release has the setting for every node. */
+/** Returns a line for each default that the upgrade changes, unless the new inventory sets it for every node. */
 export function changedDefaults({ nodes }: Cluster, { from, to }: UpgradePath): string[] {
   return Object.keys(flags).flatMap((name) => {
     const flag = flagIn(name, from)

@@ -14,7 +14,7 @@ import { askCluster, memberToAsk } from '../../observe/ask-cluster.ts'
 import { activeAlarms } from '../../observe/active-alarms.ts'
 import type { Session } from '../../session/session.ts'
 
-/** Refuses an upgrade from 3.4 to 3.5 with authentication, because etcd supports no rolling upgrade between them in this case. */
+/** Refuses an upgrade from 3.4 to 3.5 with authentication, because etcd supports no rolling upgrade in this case. */
 export async function checkAuth(
   context: ObserveContext,
   { from, to }: UpgradePath,

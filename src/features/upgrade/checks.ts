@@ -42,7 +42,10 @@ export function checkPath(from: string, to: string, snapshot?: string): Problem[
   return refused === undefined ? [] : refusal({ ...refused, tried: `upgrade from ${from} to ${to}` })
 }
 
-/** Refuses unhealthy members, because each member restarts, and learners, because they may never catch up with a leader of another release. */
+/**
+ * Refuses unhealthy members, because the upgrade restarts each member. Also refuses learners, because they may never
+ * catch up with a leader of another release.
+ */
 function checkHealth(cluster: Cluster, observed: ObservedState): Problem[] {
   const down = voters(cluster, observed).filter(({ health }) => health !== 'healthy')
   return [

@@ -52,7 +52,7 @@ export function upgrade(release: string | undefined, options: OperationOptions):
   })
 }
 
-/** Returns the cluster with the new release. It refuses unsupported version steps before it reports invalid settings. */
+/** Returns the cluster with the new release. An unsupported version step is reported before invalid settings. */
 async function clusterAt(session: Session, release: string): Promise<Cluster> {
   const { cluster } = await withRelease(session, release).catch(async (error: unknown) => {
     const [from, to] = [session.cluster.version, parseVersion(release)]
@@ -128,8 +128,8 @@ function newRecord({ cluster }: Session, { observed, suspended }: BeforeRun): Op
 }
 
 /**
- * Resumes the unfinished upgrade without a release or with the same one. Another release of the new minor version replaces it, and one of
- * the old minor version rolls back.
+ * Resumes the unfinished upgrade without a release or with the same one. Another release of the new minor version
+ * replaces it, and one of the old minor version rolls back.
  */
 async function resumed(
   session: Session,

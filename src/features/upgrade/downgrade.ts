@@ -86,8 +86,8 @@ export const awaitStorageVersion: EtcdStep = {
 }
 
 /**
- * Ends a downgrade once all members run the higher release again. etcd also accepts this earlier, but the etcdctl of 3.5 lacks the command,
- * and until then every restart can be rolled back.
+ * Ends a downgrade once all members run the higher release again. etcd also accepts this earlier, but the etcdctl of
+ * 3.5 lacks the command, and until then every restart can be rolled back.
  */
 export const cancelDowngrade: EtcdStep = {
   name: 'cancel the downgrade',
@@ -128,7 +128,10 @@ function isEnabled(cluster: Cluster, members: readonly Member[]): boolean {
   return hasBegun(cluster, members) || members.some(({ status }) => status.downgradeTo === target)
 }
 
-/** A member with the lower release keeps the version of the cluster low, also if a leader with 3.5 has ended etcd's downgrade early. */
+/**
+ * The downgrade has begun once a member runs the lower release. That member keeps the cluster version low, even if a
+ * leader with 3.5 has ended etcd's downgrade early.
+ */
 function hasBegun({ version }: Cluster, members: readonly Member[]): boolean {
   return members.some(({ status }) => sameSeries(status.version, version))
 }

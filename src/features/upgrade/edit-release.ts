@@ -13,7 +13,10 @@ import type { Session } from '../../session/session.ts'
 import { readText } from '../../base/text-file.ts'
 import { translateSettings, type Translation } from './translate-settings.ts'
 
-/** Sets the release and its names of settings in the inventory. `isEdited` is false if code computes them. Then the user must edit them. */
+/**
+ * Sets the release in the inventory, and gives the settings the names that this release uses. `isEdited` is false if
+ * code computes these values, so that the user must edit them.
+ */
 export async function editRelease(
   session: Session,
   release: string,
@@ -32,7 +35,10 @@ export async function editRelease(
   return { cluster, isEdited: outcome.kind !== 'computed' }
 }
 
-/** Returns true if the user has changed the release in the inventory since. Computed versions do not count, because `upgrade` cannot edit them. */
+/**
+ * Returns true if the user has since changed the release in the inventory. A computed version does not count, because
+ * `upgrade` cannot edit it.
+ */
 export async function wasReverted({ cluster }: Session, release: string): Promise<boolean> {
   const { file, version } = cluster
   if (version === release) return false

@@ -12,7 +12,10 @@ import { releaseOf } from './upgrade-path.ts'
 import { shellFile } from '../../base/shell-file.ts'
 import { hasV2Content, stopAtV2Content } from './v2-keys.ts'
 
-/** Reached once every member has a snapshot of its log at raft index `past` or later. Members that already run the next release need none. */
+/**
+ * The stage is reached once every member has a snapshot of its log at raft index `past` or later. Members that already
+ * run the next release need none.
+ */
 export function snapshotStage(past: bigint, steps: readonly EtcdStep[]): EtcdStage {
   return {
     name: 'every member has a new snapshot of its log',
@@ -55,8 +58,8 @@ export function snapshotOften(past: bigint): EtcdStep {
 }
 
 /**
- * Grants leases, which add log entries without changing keys and expire by themselves. Each member without a new snapshot gets its own
- * change, but the leases of the first one usually suffice for all.
+ * Grants leases, which add log entries without changing keys and expire by themselves. Each member without a new
+ * snapshot gets its own change, but the leases of the first one usually suffice for all.
  */
 export function writeEntries(past: bigint): EtcdStep {
   return {
@@ -84,8 +87,8 @@ export function writeEntries(past: bigint): EtcdStep {
 
 const variable = 'ETCD_SNAPSHOT_COUNT'
 /**
- * The number is not lower because each snapshot syncs the disk, and busy members keep this setting until their second restart.
- * grant-leases.sh grants twice as many leases.
+ * The number is not lower because each snapshot syncs the disk, and busy members keep this setting until their second
+ * restart. grant-leases.sh grants twice as many leases.
  */
 const frequentCount = '100'
 
@@ -99,7 +102,10 @@ function isBehind({ upgrade }: ReachedHost, past: bigint): boolean {
   return (upgrade?.snapshotIndex ?? 0n) < past
 }
 
-/** Appends the setting to the current file, because the inventory may have settings for the next release. The last line wins. */
+/**
+ * Appends the setting to the host's current file, in which the last line wins. The desired file is not used, because
+ * the inventory may have settings for the next release.
+ */
 function envWithFrequentSnapshots({ env }: DesiredMember, on: ReachedHost): DesiredFile {
   const { path, mode, owner, group } = env
   return textFile(path, `${on.files.get(path)?.text ?? ''}${variable}=${frequentCount}\n`, { mode, owner, group })

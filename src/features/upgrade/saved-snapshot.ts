@@ -5,7 +5,7 @@ import { atLeast, isUnknown, minorSeries, sameSeries } from '../../etcd/releases
 import type { UpgradePath } from './upgrade-path.ts'
 import type { Session } from '../../session/session.ts'
 
-/** If only a restore leads back to a release, finds the newest valid snapshot that a command has saved of its minor version. */
+/** If only a restore can return to a release, finds the newest valid snapshot that was saved of its minor version. */
 export async function savedSnapshot(
   { cluster, state }: Session,
   { from, to }: UpgradePath,

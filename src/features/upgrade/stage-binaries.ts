@@ -10,8 +10,8 @@ import { missingOf, nameOf, sumsArguments } from '../../steps/binaries.ts'
 import { changeEach, type HostChange } from '../../steps/host-change.ts'
 
 /**
- * Pushes the new binaries to all hosts, beside those in use, before the first member is upgraded. A member that crashes meanwhile restarts
- * with its old release.
+ * Pushes the new binaries to all hosts, beside those in use, before the first member is upgraded. A member that crashes
+ * meanwhile restarts with its old release.
  */
 export const stageBinaries: EtcdStep = {
   name: 'next binaries',

@@ -19,8 +19,8 @@ import { releaseOf } from './upgrade-path.ts'
 import { shellFile } from '../../base/shell-file.ts'
 
 /**
- * Upgrades running members one at a time, the leader last. Each member gets the staged binaries at its restart, and is rolled back if it
- * fails to start.
+ * Upgrades running members one at a time, the leader last. Each member gets the staged binaries at its restart, and is
+ * rolled back if it fails to start.
  */
 export const upgradeMembers = upgradeStep('another release', (member, on, desired, observed) => {
   if (on.process === undefined) return undefined
@@ -28,8 +28,8 @@ export const upgradeMembers = upgradeStep('another release', (member, on, desire
 })
 
 /**
- * Upgrades stopped members without starting their old release first, because that release may be the reason why they do not run. This needs
- * enough other running members for a quorum. A stopped cluster is started first.
+ * Upgrades stopped members without starting their old release first, because that release may be the reason why they do
+ * not run. This needs enough other running members for a quorum. A stopped cluster is started first.
  */
 export const upgradeStopped = upgradeStep(
   'another release for those that are down',

@@ -12,8 +12,8 @@ export interface Translation {
 }
 
 /**
- * Gives settings the names that they have in this release: 3.6 has turned the experimental flags into plain ones and feature gates. A setting
- * without a counterpart stays, so that the check of the inventory reports it.
+ * Gives settings the names that they have in this release: 3.6 has turned the experimental flags into plain ones and
+ * feature gates. A setting without a counterpart stays, so that the check of the inventory reports it.
  */
 export function translateSettings(
   { settings = {}, nodes }: { settings?: Values; nodes: Readonly<Record<string, { settings?: Values }>> },

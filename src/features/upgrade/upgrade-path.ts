@@ -11,7 +11,7 @@ export interface UpgradePath {
   to: string
   /** Raft index up to which the next minor version may be unable to read the log. */
   past?: bigint
-  /** Set if the operation began as a downgrade to the previous minor version. The rollback of an unfinished upgrade is none. */
+  /** Set if the operation began as a downgrade to the previous minor version, not as the rollback of an upgrade. */
   downgrade?: 'begun' | 'cancelled'
 }
 
@@ -27,8 +27,8 @@ export function wayTo(cluster: Cluster, observed: ObservedState): UpgradePath | 
 }
 
 /**
- * Changes the target of an unfinished upgrade to the cluster's version: another patch release, or back to the previous minor version.
- * Returns undefined if etcd does not support this.
+ * Changes the target of an unfinished upgrade to the cluster's version: another patch release, or back to the previous
+ * minor version. Returns undefined if etcd does not support this.
  */
 export function turned(way: UpgradePath, cluster: Cluster, observed: ObservedState): UpgradePath | undefined {
   const to = cluster.version
@@ -43,7 +43,7 @@ export function turned(way: UpgradePath, cluster: Cluster, observed: ObservedSta
   return { from: to === way.from ? way.to : way.from, to, ...(past === undefined ? {} : { past }) }
 }
 
-/** The data keeps the format of the previous minor version while a member runs it. A member that does not answer does not count. */
+/** The data keeps the previous minor version's format while any member runs it. Only members that answer count. */
 function mayGoBack({ from }: UpgradePath, observed: ObservedState): boolean {
   return reachedHosts(observed).some(
     ([, { etcd }]) => etcd?.status !== undefined && sameSeries(etcd.status.version, from),

@@ -15,13 +15,13 @@ import { logDirOf, readV2Keys, v2KeysOf, v2KeysText } from '../../observe/data/v
 import { shellFile } from '../../base/shell-file.ts'
 import { changeEach } from '../../steps/host-change.ts'
 
-/** Only 3.3 serves the v2 API by default. So its clients need `enable-v2` from 3.4 on, unless the inventory has decided already. */
+/** Only 3.3 serves the v2 API by default, so its clients need `enable-v2` in 3.4, unless the inventory sets it. */
 export function needsEnableV2({ nodes }: Cluster, { from, to }: UpgradePath, observed: ObservedState): boolean {
   const isUndecided = nodes.some(({ settings }) => settings['enable-v2'] === undefined)
   return minorSeries(from) === '3.3' && minorSeries(to) === '3.4' && isUndecided && v2KeysOf(observed).length > 0
 }
 
-/** Refuses an upgrade from 3.5 to 3.6 if a member still has keys of the v2 API, because 3.6 would crash at its start. */
+/** Refuses an upgrade from 3.5 to 3.6 if a member still has keys of the v2 API, as 3.6 would crash at its start. */
 export async function checkV2Keys(
   { cluster, connections, signal }: ObserveContext,
   way: UpgradePath,
@@ -61,7 +61,10 @@ export function v2Problem(host: string, output: string, { from, to }: UpgradePat
   })
 }
 
-/** Only the new snapshot of its log shows for certain what 3.6 would find. This ends the upgrade before any member runs that release. */
+/**
+ * Stops the upgrade before any member runs 3.6, if a member's new snapshot of its log has data of the v2 API. Only that
+ * snapshot shows for certain what 3.6 would find.
+ */
 export function stopAtV2Content(past: bigint): EtcdStep {
   return {
     name: 'keys of the v2 API',

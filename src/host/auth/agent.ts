@@ -38,7 +38,7 @@ export async function agentKeys(socketPath: string): Promise<AgentKey[]> {
 export class OneKey extends ssh2.BaseAgent<ParsedKey> {
   /** The server accepted the key, and the agent signed. */
   hasSigned = false
-  /** The server accepted the key, but the agent did not sign: the user did not confirm the key, or the agent is locked or gone. */
+  /** The server accepted the key, but the agent did not sign: it is locked or gone, or the user did not confirm. */
   hasRefused = false
   readonly #agent: ssh2.BaseAgent
   readonly #key: ParsedKey

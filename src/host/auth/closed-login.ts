@@ -1,8 +1,8 @@
 import { DeployError } from '../../base/errors.ts'
 
 /**
- * Returns the error if sshd closes the connection after the key exchange without a refusal. PAM does so for a blocked account, and sends
- * its reason, if any, before.
+ * Returns the error if sshd closes the connection after the key exchange without a refusal. PAM does so for a blocked
+ * account, and sends its reason, if any, before.
  */
 export function closedLogin(name: string, where: string, user: string, answered: string): DeployError {
   const hasExpired = /account has expired/i.test(answered)

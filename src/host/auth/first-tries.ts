@@ -1,9 +1,9 @@
 import type { SecretSource } from '../../inventory/model.ts'
 
 /**
- * Tries a password that several hosts share on one host first, because a wrong password on seven hosts would lock a central account. Once
- * one host has accepted the password, all others try it at the same time. A host that refused a password never gets it again. If the first
- * host does not answer in time, the next one tries.
+ * Tries a password that several hosts share on one host first, because a wrong password on seven hosts would lock a
+ * central account. Once one host has accepted the password, all others try it at the same time. A host that refused a
+ * password never gets it again. If the first host does not answer in time, the next one tries.
  */
 export interface FirstTries {
   /** Waits while another host tries the password for the first time. */
@@ -42,7 +42,7 @@ export function firstTries(patienceMs = defaultPatienceMs): FirstTries {
   }
 }
 
-/** Hosts refuse a password sooner than this. Only a sudo that waits for an unreachable directory service can take minutes. */
+/** Hosts refuse a password within this time, unless sudo waits minutes for an unreachable directory service. */
 const defaultPatienceMs = 10_000
 
 /** The results of one password on all hosts. */

@@ -100,7 +100,7 @@ function isEncrypted(pem: Buffer, cipher: string | undefined): boolean {
   return /^(Proc-Type: 4,ENCRYPTED|Encryption: (?!none))/m.test(pem.toString('latin1'))
 }
 
-/** Reads the unencrypted header of an OpenSSH private key, because ssh2 does not report the type of a key that it does not support. */
+/** Reads the unencrypted header of an OpenSSH private key, as ssh2 does not report the type of an unsupported key. */
 function openSshHead(pem: Buffer): { cipher: string; blob: Buffer | undefined } | undefined {
   const body = /-----BEGIN OPENSSH PRIVATE KEY-----([\s\S]+?)-----END/.exec(pem.toString('latin1'))?.[1]
   if (body === undefined) return undefined

@@ -8,7 +8,8 @@ import { loginWays, type LoginMeans, type Progress, type Way } from './login-way
 /** Tries the authentication methods one after the other and records each result. */
 export interface Login {
   /**
-   * Returns the next method that the server accepts, or false after the last. `partial`: the last one succeeded, but another is required.
+   * Returns the next method that the server accepts, or false after the last. `partial`: the last one succeeded, but
+   * another is required.
    */
   next(accepted: readonly string[] | null, partial: boolean): Promise<AnyAuthMethod | false>
   /** Resolves if the server asks a question that cannot be answered. */
@@ -54,8 +55,8 @@ export function login(target: SshTarget, means: LoginMeans): Login {
       const knowsMethods = hasBegun ? last?.isTaken === undefined || !isTaken : !mustAskFirst(ways)
       last = undefined
       hasBegun = true
-      // After an agent's key, ssh2 does not report which methods the server accepts. The method `none` makes the server list them. As the
-      // first method, sshd does not count it as a failure.
+      // After an agent's key, ssh2 does not report which methods the server accepts. The method `none` makes the server
+      // list them. As the first method, sshd does not count it as a failure.
       if (!knowsMethods && ways.length > 0) return { type: 'none', username: target.user } as unknown as AnyAuthMethod
       offered = accepted ?? offered
       for (;;) {
@@ -106,7 +107,7 @@ export function login(target: SshTarget, means: LoginMeans): Login {
   }
 }
 
-/** Whether a password may follow an agent's keys. Then first ask the server for its methods: it may accept no password. */
+/** If a password may follow an agent's keys, the server is first asked for its methods: it may accept no password. */
 function mustAskFirst(ways: readonly Way[]): boolean {
   return ways[0]?.isTaken !== undefined && ways.some(({ needs, isFor }) => needs !== 'publickey' && isFor?.() !== false)
 }

@@ -2,8 +2,8 @@ import { DeployError } from '../../base/errors.ts'
 import type { SshTarget } from '../../inventory/model.ts'
 
 /**
- * Prevents automatic repetition of a login that was refused or needed a second factor: fail2ban and account locks count each failure, and a
- * second factor can send a message to the user's phone.
+ * Prevents automatic repetition of a login that was refused or needed a second factor: fail2ban and account locks count
+ * each failure, and a second factor can send a message to the user's phone.
  */
 export interface PastLogins {
   of(name: string, target: SshTarget): PastLogin

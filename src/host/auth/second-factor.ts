@@ -6,13 +6,13 @@ export interface Answering {
   askPerson: ((question: string) => Promise<Secret>) | undefined
   /** Called when the host asks for a second factor. */
   onPersonWanted(): void
-  /** Ends the connection if a prompt cannot be answered, because the server would count an empty answer as a wrong one. */
+  /** Ends the connection if a prompt cannot be answered, as the server would count an empty answer as a wrong one. */
   giveUp(): void
 }
 
 /**
- * Answers the prompts of keyboard-interactive: the first password prompt with the password, all others by asking the user for the second
- * factor. Adds the prompts that could not be answered to `tried`.
+ * Answers the prompts of keyboard-interactive: the first password prompt with the password, all others by asking the
+ * user for the second factor. Adds the prompts that could not be answered to `tried`.
  */
 export function answerPrompts(
   { name, askPerson, onPersonWanted, giveUp }: Answering,
@@ -45,7 +45,7 @@ export function answerPrompts(
   }
 }
 
-/** Words in the prompts of the usual modules: TOTP, Duo, RSA, FreeIPA, privacyIDEA. A prompt without them gets the password. */
+/** Matches the prompts of TOTP, Duo, RSA, FreeIPA and privacyIDEA modules. Any other prompt gets the password. */
 const secondFactor = /code|otp|token|one.?time|second factor|2fa|mfa|passcode|\bpin\b|duo/i
 
 function question(name: string, instructions: string, prompt: string): string {

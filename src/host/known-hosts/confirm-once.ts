@@ -10,7 +10,7 @@ export interface ConfirmAtPlaces {
   settled(place: number): void
 }
 
-/** One host has one key, so the user is asked only once, about the key at the preferred address if it answers in time. */
+/** A host has one key, so the user is asked only once: about the preferred address, if that answers in time. */
 export function confirmOnce(node: string, confirm: ConfirmHostKey, places: number, graceMs: number): ConfirmAtPlaces {
   const passed = Array.from({ length: places }, () => Promise.withResolvers<void>())
   const oneQuestion = pLimit(1)

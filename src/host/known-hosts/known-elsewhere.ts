@@ -5,7 +5,7 @@ import { expandHome } from '../home.ts'
 export interface KnownElsewhere {
   /** The lines, rewritten for this address. */
   lines: readonly string[]
-  /** Saves the lines if known_hosts had none for this address. To be called after the host has shown one of these keys. */
+  /** Saves the lines if known_hosts had none for this address. Call it after the host has shown one of these keys. */
   remember(): Promise<void>
 }
 

@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync } from 'node:fs'
 import { expandHome } from '../home.ts'
 import { lookUp, type Place } from './host-key.ts'
 
-/** Returns the file and the name under which it should have the key of this place, if it has no key and cannot be written. */
+/** Returns the known_hosts file and the host's name for it, if the file lacks the host's key and cannot be written. */
 export async function unsavedHostKey(place: Place): Promise<{ file: string; name: string } | undefined> {
   const [file] = place.knownHosts.map(expandHome)
   if (file === undefined || !isReadOnly(file)) return undefined

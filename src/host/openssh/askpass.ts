@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 
 /**
- * The program is part of the package, because hardened machines run nothing from the temporary directory. Both this file and the chunks of
- * the bundle are three directories deep.
+ * The program is part of the package, because hardened machines run nothing from the temporary directory. Both this
+ * file and the chunks of the bundle are three directories deep.
  */
 const program = join(import.meta.dirname, '../../../bin/askpass.sh')
 
@@ -26,8 +26,8 @@ export interface Askpass {
 }
 
 /**
- * Serves the program that ssh starts to ask questions (SSH_ASKPASS). It passes them to this process through a socket in the private
- * directory, so that no answer is ever in an argument or an environment variable.
+ * Serves the program that ssh starts to ask questions (SSH_ASKPASS). It passes them to this process through a socket in
+ * the private directory, so that no answer is ever in an argument or an environment variable.
  */
 export async function askpass(folder: string, answer: AnswerQuestion): Promise<Askpass> {
   const socket = join(folder, 'asked')

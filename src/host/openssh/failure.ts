@@ -8,8 +8,9 @@ import type { Questions } from './questions.ts'
 import { unreachable } from '../ssh-config/reach.ts'
 
 /**
- * Returns the error for a failed login. ssh has only one exit code, so its output is the only way to distinguish the causes; output that
- * matches no pattern is shown unchanged. `dropped` means that sshd disconnected before it sent its version.
+ * Returns the error for a failed login. ssh has only one exit code, so its output is the only way to distinguish the
+ * causes; output that matches no pattern is shown unchanged. `dropped` means that sshd disconnected before it sent its
+ * version.
  */
 export function loginFailure(
   name: string,

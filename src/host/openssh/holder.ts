@@ -17,8 +17,8 @@ export interface Last {
 }
 
 /**
- * Starts a ControlMaster connection. However this process ends, the closed pipe ends ssh and removes its directory. ssh runs in its own
- * session, because it must survive Ctrl-C: the connection is still needed to end commands on the host.
+ * Starts a ControlMaster connection. However this process ends, the closed pipe ends ssh and removes its directory. ssh
+ * runs in its own session, because it must survive Ctrl-C: the connection is still needed to end commands on the host.
  */
 export function hold(folder: MasterFolder, words: readonly string[], env: NodeJS.ProcessEnv): Holder {
   const child = spawn('/bin/sh', ['-c', holding, 'sh', folder.path, folder.log, 'ssh', ...words], {

@@ -12,8 +12,9 @@ export function pathOption(keyword: string, ...paths: readonly string[]): string
 }
 
 /**
- * ssh's configuration: first the settings that etcd-deploy needs, then the user's, as ssh uses the first value of each keyword. It has no
- * settings of a single host, because ssh also uses it for the jump hosts in the user's configuration.
+ * ssh's configuration: first the settings that etcd-deploy needs, then the user's, as ssh uses the first value of each
+ * keyword. It has no settings of a single host, because ssh also uses it for the jump hosts in the user's
+ * configuration.
  */
 export function configuration({ config, defaulted }: SshTarget, person: 'present' | 'absent'): string {
   const own = defaulted.includes('config') ? ['~/.ssh/config', '/etc/ssh/ssh_config'] : config === false ? [] : [config]
@@ -53,7 +54,10 @@ export function loginOptions(requested: SshTarget, proxyCommand: string | undefi
   ]
 }
 
-/** Settings that a jump host has from the host behind it, because neither the inventory nor the user's configuration has its own. */
+/**
+ * Returns the settings that a jump host inherits from the host behind it, because neither the inventory nor the user's
+ * configuration sets them for the jump host.
+ */
 export function inheritedOptions({ inherited = [], user, key, agent, knownHosts }: SshTarget): string[] {
   return [
     ...(inherited.includes('user') ? [option('User', user)] : []),
@@ -77,7 +81,8 @@ export function masterOptions(socket: string): string[] {
 }
 
 /**
- * Settings for sessions over the connection. `ProxyCommand false` prevents a new connection if sshd allows no more sessions on this one.
+ * Settings for sessions over the connection. `ProxyCommand false` prevents a new connection if sshd allows no more
+ * sessions on this one.
  */
 export function overMaster(socket: string): string {
   return [
@@ -91,7 +96,7 @@ export function overMaster(socket: string): string {
   ].join('\n')
 }
 
-/** Offers only the keys in the inventory: if the agent holds many others, sshd would disconnect before it sees the right one. */
+/** Offers only the inventory's keys. If the agent has many others, sshd would disconnect before the right one. */
 function keyOptions({ key }: SshTarget): string[] {
   if (key.length === 0) return ['IdentityFile none']
   return [...key.map((file) => pathOption('IdentityFile', file)), 'IdentitiesOnly yes']

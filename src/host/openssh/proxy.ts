@@ -23,7 +23,8 @@ export function throughMaster(hop: Master, { host, port }: SshTarget): OpenSshWa
 }
 
 /**
- * Finds the reason why a host opened no connection, which is only in the log of its master. `from`: the log's length before the attempt.
+ * Finds the reason why a host opened no connection, which is only in the log of its master. `from`: the log's length
+ * before the attempt.
  */
 export async function refusedByHost(
   hop: Master,

@@ -21,8 +21,9 @@ export interface UnknownKey {
 }
 
 /**
- * Passes host keys to `confirmHostKey`, and all other questions (passphrases, PINs, passwords, codes) unchanged to the user. Never answers
- * with secrets from the inventory: the text of some questions comes from the host, which could ask for any secret.
+ * Passes host keys to `confirmHostKey`, and all other questions (passphrases, PINs, passwords, codes) unchanged to the
+ * user. Never answers with secrets from the inventory: the text of some questions comes from the host, which could ask
+ * for any secret.
  */
 export function questions(
   name: string,

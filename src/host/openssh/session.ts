@@ -7,7 +7,7 @@ import type { Attempt } from '../shell/failures.ts'
 import type { Master } from './master.ts'
 import type { Ending, Process } from '../shell/process.ts'
 
-/** Starts a command in its own session: an `ssh` process that uses the existing connection and never opens a new one. */
+/** Starts a command in its own `ssh` process, which uses the existing connection and never opens a new one. */
 export function openSession(master: Master, command: string, attempt: Attempt): Process {
   // Keep ssh's own messages out of the command's output
   const log = join(master.folder.path, `message-${randomBytes(8).toString('hex')}`)

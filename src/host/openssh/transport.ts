@@ -16,8 +16,8 @@ import { passSudo } from '../shell/sudo/sudo.ts'
 import type { Transport } from '../transport.ts'
 
 /**
- * Uses the installed OpenSSH with the user's own configuration: host and user certificates, FIDO keys, GSSAPI, PKCS#11. Each host has one
- * ControlMaster connection, and each command its own `ssh` process that shares it.
+ * Uses the installed OpenSSH with the user's own configuration: host and user certificates, FIDO keys, GSSAPI, PKCS#11.
+ * Each host has one ControlMaster connection, and each command its own `ssh` process that shares it.
  */
 export const openSshTransport: Transport<Master, OpenSshWay> = {
   // ssh reads its configuration itself

@@ -14,8 +14,9 @@ export type Escalation =
     }
 
 /**
- * The command for the login shell, which may be bash, dash, zsh, fish or csh: the text between single quotes has no character that is
- * special in any of them. The script follows on stdin after a line with its length, because `read` in dash reads single bytes.
+ * The command for the login shell, which may be bash, dash, zsh, fish or csh: the text between single quotes has no
+ * character that is special in any of them. The script follows on stdin after a line with its length, because `read` in
+ * dash reads single bytes.
  */
 export function remoteCommand(escalation: Escalation, token: string): string {
   if (escalation.kind === 'none') return `exec ${readingShell(token)}`
@@ -40,8 +41,8 @@ export function readingShell(token: string | undefined): string {
 }
 
 /**
- * sudo's prompt. The password is sent only after it, because with NOPASSWD the shell would run the password as a command. sudo replaces
- * `%p` by the account whose password it wants.
+ * sudo's prompt. The password is sent only after it, because with NOPASSWD the shell would run the password as a
+ * command. sudo replaces `%p` by the account whose password it wants.
  */
 export function passwordPrompt(token: string): string {
   return `password-${token}-%p:`

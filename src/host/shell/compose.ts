@@ -24,7 +24,8 @@ function pathsOf({ args = [], files = [] }: Script): string[] {
 }
 
 /**
- * The complete script, after a line with its length. The braces make a truncated script a syntax error, so that no part of it runs.
+ * The complete script, after a line with its length. The braces make a truncated script a syntax error, so that no part
+ * of it runs.
  */
 export function composeScript(nonce: string, body: string, beside?: Beside): Buffer {
   const content = beside === undefined ? 'exec 3<&0 </dev/null' : takePipe[beside]
@@ -37,7 +38,8 @@ export function composeRun(blocks: readonly Script[], afterFailure: 'stop' | 'co
   return `ed_mark begin\n${guard}\n${composeBlocks(blocks, afterFailure)}\ned_done`
 }
 
-// `eval` limits a syntax error to the subshell of this block. Do not add `||` after the subshell: it would disable `set -e` in it.
+// `eval` limits a syntax error to the subshell of this block. Do not add `||` after the subshell: it would disable
+// `set -e` in it.
 function composeBlock(block: Script, index: number, afterFailure: 'stop' | 'continue'): string {
   const install = (block.files ?? []).map(fileWords).join(' ')
   return [

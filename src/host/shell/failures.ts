@@ -138,7 +138,7 @@ export function hangingLogin(attempt: Attempt, timeoutMs: number, output: string
   })
 }
 
-/** sudo neither started our shell nor refused until the deadline. Most often it waits for DNS, to look up the name of its own host. */
+/** sudo neither started our shell nor refused in time. Most often it is waiting for DNS to resolve its host's name. */
 export class SudoHangs extends DeployError {}
 
 export function hangingSudo(attempt: Attempt, timeoutMs: number, output: string): DeployError {

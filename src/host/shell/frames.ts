@@ -1,12 +1,12 @@
-/** The stdout of a script: the output of its blocks, and marks between them, which are lines that begin with the nonce. */
+/** Receives a script's stdout: the output of its blocks, and between them marks, lines that begin with the nonce. */
 export interface Frames {
   data(bytes: Buffer): void
   mark(words: string[]): void
 }
 
 /**
- * Splits stdout at the nonce, wherever the chunks end. A mark needs no newline before it, so a block's output stays exact and is passed on
- * without delay.
+ * Splits stdout at the nonce, wherever the chunks end. A mark needs no newline before it, so a block's output stays
+ * exact and is passed on without delay.
  */
 export function frameParser(nonce: string, frames: Frames): (chunk: Buffer) => void {
   const start = Buffer.from(`${nonce} `)

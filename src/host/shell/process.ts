@@ -6,7 +6,7 @@ export interface Process {
   stdout: Readable
   stderr: Readable
   ended: Promise<Ending>
-  /** Resolves when the connection can send more without queueing, because keep-alives must not wait behind a long upload. */
+  /** Resolves when the connection can send more without queueing, as keep-alives must not wait behind an upload. */
   uplink(): Promise<void>
   close(): void
   /** Kills the command, as far as the connection allows. */

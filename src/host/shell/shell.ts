@@ -11,7 +11,10 @@ export interface Shell extends Reports {
   cost: { commands: number; bytesSent: number; bytesReceived: number }
   /** Whether commands run through sudo, which may record their input and output. */
   usesSudo: boolean
-  /** Starts a shell that reads a script from stdin, and resolves when it is ready. With `beside`, send the script as a frame. */
+  /**
+   * Starts a shell that reads a script from stdin, and resolves when the shell is ready. With `beside`, the caller must
+   * send the script as a frame.
+   */
   launch: (attempt: Attempt, limit: Limit, beside?: Beside) => Promise<Process>
 }
 

@@ -15,7 +15,7 @@ import type { Warning } from './shell.ts'
 import { sudoRefusal } from './sudo/refusal.ts'
 import { tail } from './tail.ts'
 
-/** Everything that a command prints before our script begins. It shows who has to be blamed for a failure: the login shell or sudo. */
+/** Records a command's output before our script begins, which shows whether the login shell or sudo has failed. */
 export interface Startup {
   /** Records the output of the process. To be called again by every function that reads it. */
   listen(process: Process): void

@@ -3,7 +3,7 @@ import { finished } from 'node:stream/promises'
 import { frameParser } from './frames.ts'
 import { tail } from './tail.ts'
 
-/** Stdout or stderr of a command: the output between the two marks, read from the host only as fast as the receiver accepts it. */
+/** A command's stdout or stderr between the two marks. It is read only as fast as the receiver accepts it. */
 export interface CommandOutput {
   begun: Promise<void>
   hasBegun(): boolean

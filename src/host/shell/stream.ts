@@ -92,8 +92,8 @@ function outputs(
 }
 
 /**
- * Settles after the process has ended and no more output arrives. Rejects if stdout had no last mark, because then the exit code is
- * unknown.
+ * Settles after the process has ended and no more output arrives. Rejects if stdout had no last mark, because then the
+ * exit code is unknown.
  */
 async function afterEnd(
   attempt: Attempt,
@@ -127,8 +127,9 @@ async function endNow(process: Process, done: Promise<unknown>): Promise<boolean
 }
 
 /**
- * A script that runs the words as one command in the SSH user's environment, with marks before and after its output on both streams. It
- * follows a line with its length. Any later input on stdin, or its end, ends the command and its child processes.
+ * A script that runs the words as one command in the SSH user's environment, with marks before and after its output on
+ * both streams. It follows a line with its length. Any later input on stdin, or its end, ends the command and its child
+ * processes.
  */
 function composeStream(nonce: string, words: readonly string[]): Buffer {
   const text = Buffer.from(

@@ -15,8 +15,8 @@ const stderrLimitBytes = 64 * 1024
 /** The conversation with a script that was sent to a shell. */
 export interface Talk {
   /**
-   * Resolves at the script's mark `done`. Rejects if the script was killed, the connection was lost, the deadline passed or the run was
-   * aborted.
+   * Resolves at the script's mark `done`. Rejects if the script was killed, the connection was lost, the deadline
+   * passed or the run was aborted.
    */
   done: Promise<void>
   ended: Promise<Ending>

@@ -16,8 +16,8 @@ export function sentTotal(files: readonly FilePut[]): number {
 }
 
 /**
- * Sends the files of all blocks, as fast as the host reads them. A line with the index and the size precedes the files of each block, so that
- * the host can skip them. Stops if the connection has ended.
+ * Sends the files of all blocks, as fast as the host reads them. A line with the index and the size precedes the files
+ * of each block, so that the host can skip them. Stops if the connection has ended.
  */
 export async function uploadAll(
   blocks: readonly Script[],
@@ -40,7 +40,10 @@ export async function sendInput(
   for await (const bytes of input) if (!(await inChunks(bytes, send, () => {}))) return
 }
 
-/** Files up to this size, such as binaries, are read once for all hosts. Larger ones are streamed: a snapshot may not fit into memory. */
+/**
+ * Files up to this size, such as binaries, are read once for all hosts. Larger files are streamed, because a snapshot
+ * may not fit in memory.
+ */
 const readWholeBytes = 64 * 1024 * 1024
 
 async function sendFile(file: FilePut, sendAll: (bytes: Uint8Array) => Promise<boolean>): Promise<boolean> {

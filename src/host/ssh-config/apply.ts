@@ -11,8 +11,9 @@ import { refuseUnreadable } from './refuse-unreadable.ts'
 import { expandPath } from './tokens.ts'
 
 /**
- * Adds the settings of the OpenSSH configuration that the inventory does not set. `ssh -G` reads them, because it supports Match, Include
- * and tokens. `passed` are the hosts behind this one: `Host *` may set a jump host also for that jump host itself.
+ * Adds the settings of the OpenSSH configuration that the inventory does not set. `ssh -G` reads them, because it
+ * supports Match, Include and tokens. `passed` are the hosts behind this one: `Host *` may set a jump host also for
+ * that jump host itself.
  */
 export async function applySshConfig(target: SshTarget, passed: readonly string[] = []): Promise<SshTarget> {
   const settings = await askSsh(target)
@@ -54,7 +55,7 @@ export async function applySshConfig(target: SshTarget, passed: readonly string[
   }
 }
 
-/** Replaces `%n`, because the original host name is known only here. The other tokens are replaced before the command runs. */
+/** Replaces `%n`, as the original host name is known only here. Other tokens are replaced before the command runs. */
 function withName(command: string, calledHost: string): string {
   return command.replaceAll(/%(.)/g, (token, letter) =>
     letter === 'n' && isPlainWord(calledHost) ? calledHost : token,

@@ -3,15 +3,15 @@ import type { SshTarget } from '../../inventory/model.ts'
 import { ownUser } from '../../base/own-user.ts'
 
 /**
- * Returns the user for a login for which the inventory sets none. `ssh -G` also prints ssh's defaults: a jump host then uses the values of
- * the host behind it.
+ * Returns the user for a login for which the inventory sets none. `ssh -G` also prints ssh's defaults: a jump host then
+ * uses the values of the host behind it.
  */
 export function userOf({ user, inherited }: SshTarget, printed: string | undefined): string {
   if (printed === undefined) return user
   return printed === ownUser().username && inherited?.includes('user') === true ? user : printed
 }
 
-/** Also offers a jump host the keys that ssh itself would offer, because it need not accept those of the host behind it. */
+/** A jump host is also offered the keys that ssh would offer, as it may not accept those of the host behind it. */
 export async function keysOf(
   { key, inherited }: SshTarget,
   printed: readonly string[] = [],

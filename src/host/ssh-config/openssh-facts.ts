@@ -9,8 +9,9 @@ import { isPlainWord } from './proxy-command.ts'
 import { expandPath } from './tokens.ts'
 
 /**
- * Asks `ssh -G` for the address, user and known_hosts files that ssh will use with these options. For a jump host, also returns the keys
- * and the agent, which may be those of the host behind it. `forks`: the user's configuration sends ssh to the background after the login.
+ * Asks `ssh -G` for the address, user and known_hosts files that ssh will use with these options. For a jump host, also
+ * returns the keys and the agent, which may be those of the host behind it. `forks`: the user's configuration sends ssh
+ * to the background after the login.
  */
 export async function askOpenSsh(
   name: string,
@@ -49,8 +50,8 @@ export async function askOpenSsh(
 }
 
 /**
- * A ProxyCommand of the user may insert host name and user into a shell command, and OpenSSH checks them only since 9.6. So refuse names
- * that could contain a command.
+ * A ProxyCommand of the user may insert host name and user into a shell command, and OpenSSH checks them only since
+ * 9.6. So refuse names that could contain a command.
  */
 export function refuseOddNames(name: string, { host, user }: SshTarget): void {
   // Active Directory users have names like DOMAIN\user

@@ -50,7 +50,7 @@ export function isPlainWord(word: string): boolean {
   return /^[\w.:@%][\w.:@%+-]*$/.test(word)
 }
 
-/** Ends the command and its child processes when descriptor 3 is closed, which also happens if this process is killed. */
+/** Ends the command and its children when descriptor 3 is closed, which also happens if this process is killed. */
 const withLifeline = '(read -r _; kill -s TERM 0) <&3 3<&- >/dev/null 2>&1 & exec 3<&-; exec "$1" -c "$2"'
 
 function unsafe(name: string, { host, user }: SshTarget): DeployError {

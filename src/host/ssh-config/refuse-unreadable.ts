@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { usageError } from '../../base/errors.ts'
 
-/** Refuses a file that OpenSSH misreads: it takes the line ends of old Macintosh programs for one long line, perhaps a comment. */
+/** Refuses a file that OpenSSH misreads: UTF-16, or CR line ends, which make it one long line, perhaps a comment. */
 export async function refuseUnreadable(config: string): Promise<void> {
   const bytes = await readFile(config).catch(() => undefined)
   if (bytes === undefined) return

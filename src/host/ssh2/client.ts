@@ -39,7 +39,7 @@ export interface Client extends Connected {
   next: NextSession
 }
 
-/** Connects directly or through a jump host, checks the host key and logs in. `others` are further addresses of the same host. */
+/** Connects directly or by a jump host, checks the host key and logs in. `others` are the host's other addresses. */
 export async function openClient(
   name: string,
   target: SshTarget,

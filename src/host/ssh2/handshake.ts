@@ -8,7 +8,7 @@ import type { Login } from '../auth/login.ts'
 import { saveRoundTrips } from './login-round-trips.ts'
 import { lowerPacketCost } from './packet-cost.ts'
 
-/** Checks the host key and logs in on a new TCP connection. Resolves to 'dropped' if sshd disconnected before its first line. */
+/** Checks the host key and logs in on a new connection. Returns 'dropped' if sshd closed it before its first line. */
 export async function handshake(
   socket: Duplex,
   username: string,

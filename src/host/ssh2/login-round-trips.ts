@@ -1,8 +1,8 @@
 import type { Client, ParsedKey } from 'ssh2'
 
 /**
- * The ssh2 library waits for two answers during a login that SSH does not require. This changes private functions of the library, which its
- * types do not declare.
+ * The ssh2 library waits for two answers during a login that SSH does not require. This changes private functions of
+ * the library, which its types do not declare.
  */
 interface Internals {
   _protocol: {
@@ -24,7 +24,7 @@ export function saveRoundTrips(ssh: Client): void {
   beginAtOnce(protocol)
 }
 
-/** Signs with a private key without asking first whether the server would accept this key. OpenSSH does the same without a `.pub` file. */
+/** Signs without first asking whether the server accepts the key. OpenSSH does the same without a `.pub` file. */
 function signAtOnce(protocol: Internals['_protocol']): void {
   const authenticate = protocol.authPK.bind(protocol)
   protocol.authPK = (user, key, algorithm, sign) => {
@@ -40,8 +40,8 @@ const hashes: Partial<Record<string, string>> = {
 }
 
 /**
- * Sends the first authentication method together with the request for authentication. An RSA key needs the list of algorithms that the
- * server sends after the key exchange. Without such a list, waits for the answer.
+ * Sends the first authentication method together with the request for authentication. An RSA key needs the list of
+ * algorithms that the server sends after the key exchange. Without such a list, waits for the answer.
  */
 function beginAtOnce(protocol: Internals['_protocol']): void {
   const { _handlers: handlers } = protocol

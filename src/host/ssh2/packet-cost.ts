@@ -14,7 +14,8 @@ interface Internals {
 export function lowerPacketCost(ssh: Client, socket: Duplex): void {
   ssh.on('handshake', () => {
     const { _cipher: cipher, _decipher: decipher } = (ssh as unknown as Internals)._protocol
-    // ssh2 makes a cipher for each packet. Node.js needs longer to recognize a Buffer as its key than to encrypt the packet.
+    // ssh2 makes a cipher for each packet. Node.js needs longer to recognize a Buffer as its key than to encrypt the
+    // packet.
     if (Buffer.isBuffer(cipher._encKey)) cipher._encKey = createSecretKey(cipher._encKey)
     if (Buffer.isBuffer(decipher._decipherKey)) decipher._decipherKey = createSecretKey(decipher._decipherKey)
     // Length, content and signature of a packet would be three system calls, and three TCP segments.

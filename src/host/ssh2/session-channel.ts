@@ -1,8 +1,9 @@
 import type { Client, ClientChannel } from 'ssh2'
 
 /**
- * `exec` of the ssh2 library waits for two answers before a command can read its input. SSH needs only the first one, which confirms the
- * session, and a session can be opened before its command is known. The types of the library do not declare these parts.
+ * `exec` of the ssh2 library waits for two answers before a command can read its input. SSH needs only the first one,
+ * which confirms the session, and a session can be opened before its command is known. The types of the library do not
+ * declare these parts.
  */
 interface Internals {
   _protocol: {

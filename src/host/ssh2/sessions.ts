@@ -5,7 +5,8 @@ export interface Sessions {
   /** Ends a session that nothing uses yet. */
   spare?: () => void
   /**
-   * Waits briefly, then returns whether another attempt may succeed: a command has just ended, or one that does not hold the lock may end.
+   * Waits briefly, then returns whether another attempt may succeed: a command has just ended, or one that does not
+   * hold the lock may end.
    */
   maySucceedSoon(): Promise<boolean>
 }

@@ -6,7 +6,7 @@ import type { BinarySource, Cluster, Paths, Signer } from '../model.ts'
 import { originsIn, type FindOrigin } from './origin.ts'
 import type { Path } from '../schema-keys.ts'
 
-/** Lists every value of the resolved inventory with its origin, defaults included. `raw` is what the file exports, `source` its text. */
+/** Lists every resolved value, defaults included, with its origin. `raw` is the file's export, `source` its text. */
 export function explain(cluster: Cluster, raw: unknown, source: string): Explained[] {
   const find = originsIn(raw, source)
   const isPreset = typeof lookUp(['paths'], raw).value === 'string'

@@ -3,7 +3,10 @@ import { spotsOf } from '../source/line-of.ts'
 import type { Path } from '../schema-keys.ts'
 
 export type Origin =
-  /** `at`: path in the inventory. `variables`: environment variables read there. `node`: the node overrides the common value. */
+  /**
+   * The inventory sets the value at the path `at`, where it reads the environment variables in `variables`. The kind
+   * `node` means that a node overrides the common value.
+   */
   | { kind: 'inventory' | 'node'; at: string; line?: number; variables?: string[] }
   /** From the controller. `unless`: the OpenSSH configuration that can override it. */
   | { kind: 'environment'; of: string; unless?: string }

@@ -29,8 +29,8 @@ const imports = new Map<string | undefined, string[]>()
 let registered = false
 
 /**
- * Lets inventories and playbooks import 'etcd-deploy' from any directory, also if the package is installed globally. They always get the
- * running copy, so that no class exists twice.
+ * Lets inventories and playbooks import 'etcd-deploy' from any directory, also if the package is installed globally.
+ * They always get the running copy, so that no class exists twice.
  *
  * Also loads their `.ts` files as modules, even if package.json has `"type": "commonjs"`, which `npm init` writes.
  * Decodes files that were saved as UTF-16, which Node cannot read.

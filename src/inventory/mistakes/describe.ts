@@ -78,7 +78,7 @@ function wrongWord(words: string[], path: Path, raw: unknown): string {
   return `${quoted(value)} is not one of ${words.join(', ')}${didYouMean(value, words)}`
 }
 
-/** Reports the problems of the branch that the user probably meant, or the message of the whole union if that is unclear. */
+/** Reports the problems of the branch that the user probably meant or, if that is unclear, the union's message. */
 function unionProblems(issue: Extract<Issue, { code: 'invalid_union' }>, raw: unknown): InventoryProblem[] {
   const { path } = issue
   const found = lookUp(path, raw)

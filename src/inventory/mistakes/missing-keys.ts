@@ -7,7 +7,7 @@ import type { Surroundings } from '../ssh.ts'
 type Login = Partly<Pick<JumpOptions, 'key' | 'agent' | 'password'>>
 type Controller = Pick<Surroundings, 'home' | 'folder' | 'exists'>
 
-/** Reports SSH keys that do not exist, unless the inventory sets an agent or a password. One existing key of a list is enough. */
+/** Reports missing SSH keys, unless the inventory sets an agent or a password. One existing key per list is enough. */
 export function missingKeys({ ssh, nodes = {} }: Partly<Inventory>, at: Controller): InventoryProblem[] {
   const all = Object.entries(nodes)
   const isUsed = all.some(([, node]) => node?.ssh?.key === undefined)

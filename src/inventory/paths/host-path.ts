@@ -1,8 +1,8 @@
 import { quoted } from '../address.ts'
 
 /**
- * Returns why a path on the hosts is not allowed, or undefined. Paths are written to the systemd unit, to a shell command in it and to
- * etcd's flags, so only characters without a special meaning in all of them are allowed.
+ * Returns why a path on the hosts is not allowed, or undefined. Paths are written to the systemd unit, to a shell
+ * command in it and to etcd's flags, so only characters without a special meaning in all of them are allowed.
  */
 export function hostPathProblem(path: string): string | undefined {
   if (!path.startsWith('/')) return `${quoted(path)} is not absolute: paths on the hosts begin with /`
@@ -61,7 +61,7 @@ const belowSystem = [
 const sharedFolders = new Set([...system, ...belowSystem].map((path) => `/${path}`))
 const volatileFolders = ['/dev', '/proc', '/run', '/sys', '/tmp', '/var/run', '/var/tmp']
 
-/** Returns why etcd cannot use a directory. etcd-deploy sets its mode and owner, and its files must survive a reboot. */
+/** Returns why etcd cannot use a directory. etcd-deploy sets its mode and owner, and it must survive a reboot. */
 export function ownFolderProblem(path: string, kind: 'config' | 'data'): string | undefined {
   const folder = canonicalPath(path)
   if (sharedFolders.has(folder)) return `${folder} belongs to the system: use a directory that is only for etcd`

@@ -4,7 +4,7 @@ import { canonicalPath, isWithin, ownFolderProblem } from './host-path.ts'
 import { defaultPaths, pathOptions } from './path-presets.ts'
 import type { Partly } from '../partly.ts'
 
-/** Checks that only etcd uses the directories whose mode and owner etcd-deploy sets, and that no directory is inside another. */
+/** Checks that only etcd uses the directories whose mode and owner etcd-deploy sets, and that none are nested. */
 export function pathProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { service, nodes = {} } = inventory
   const given = pathOptions(inventory.paths)
@@ -24,7 +24,7 @@ type Folders = Partly<PathOptions>
 const keys = ['bin', 'config', 'data', 'wal'] as const
 type Key = (typeof keys)[number]
 
-/** `given`: what the inventory sets in `paths` below `above`. `all`: these and the other directories on the same host. */
+/** `given` has the `paths` that the inventory sets below `above`. `all` adds the other directories of the host. */
 function folderProblems(given: Folders, all: Folders, above: readonly string[] = []): InventoryProblem[] {
   const pathOf = (key: Key): string[] => [...(given[key] === undefined ? [] : above), 'paths', key]
   const own = keys.flatMap((key): InventoryProblem[] => {

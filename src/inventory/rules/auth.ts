@@ -34,7 +34,7 @@ export function authWarnings(inventory: Partly<Inventory>): string[] {
   ]
 }
 
-/** A request to the JSON gateway without a token and without the header Accept has the login of the server certificate. */
+/** At the JSON gateway, a request with no token and no Accept header acts as the user of the server certificate. */
 function memberLoginWarnings(inventory: Partly<Inventory>): string[] {
   const { auth, tls, nodes = {}, cluster = '' } = inventory
   if (!logsInByCertificate(inventory)) return []
@@ -101,7 +101,10 @@ function userProblems({ roles = {}, users = {} }: Partly<AuthOptions>, name: str
   return problems
 }
 
-/** `/app` also covers `/app2/`, and `/app/*` does not cover `/app/x`. Neither is refused, because an adopted cluster may have such roles. */
+/**
+ * The prefix `/app` also covers `/app2/`, and `/app/*` does not cover `/app/x`. Both cause only a warning, because an
+ * adopted cluster may have such roles.
+ */
 function prefixWarnings({ roles = {} }: Partly<AuthOptions>): string[] {
   const prefixes = Object.entries(roles).flatMap(([role, granted]) => {
     const all = accesses.flatMap((access) => granted?.[access] ?? [])

@@ -36,7 +36,7 @@ export function signWithProblem(words: readonly string[]): string | undefined {
   return unknown && `{${unknown}} is not one of ${placeholders.map((name) => `{${name}}`).join(', ')}`
 }
 
-/** A CA that may admit clients may as well admit peers, and the reverse: with either certificate, its owner can get all data. */
+/** A signer must sign for both clients and peers, or for neither: either certificate gives access to all data. */
 export function signedKindsProblem(kinds: readonly string[]): string | undefined {
   return kinds.includes('server') && kinds.includes('peer') === kinds.includes('client')
     ? undefined

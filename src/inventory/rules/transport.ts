@@ -5,7 +5,7 @@ import type { Partly } from '../partly.ts'
 
 type Login = Partly<Omit<SshOptions, 'concurrency'>>
 
-/** The user must answer the prompts of the installed `ssh`, as a host chooses their text and could ask for any secret. */
+/** The user must answer the prompts of the installed `ssh`, as a host writes them and could ask for any secret. */
 export function transportProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { ssh = {}, nodes = {} } = inventory
   const all = [

@@ -14,7 +14,10 @@ import { constantOf, exported, importedFrom, keyOf, lineOf, unwrapped, type Memb
 export type Key = string | number
 export type Literal = StringLiteral | NumericLiteral | TemplateLiteral
 
-/** `through`: names of the constants that lead to the value. `missing`: `object` exists, but not the `rest` of the path in it. */
+/**
+ * Describes how the source sets a value. `through` names the constants that lead to it. The kind `missing` means that
+ * `object` exists, but lacks the `rest` of the path.
+ */
 export type Written =
   | { kind: 'literal'; literal: Literal; through: string[] }
   | { kind: 'missing'; object: ObjectExpression; rest: Key[]; through: string[] }
@@ -33,7 +36,7 @@ export function whereWritten(file: File, path: readonly Key[]): Written {
   return { kind: 'literal', literal: value.found, through: way.through }
 }
 
-/** Finds the property or list element for the last key of a path, whatever its value is: all entries of its parent, and its index. */
+/** Finds the property or list element at a path, whatever its value. Returns its parent's entries and its index. */
 export function propertyWritten(
   file: File,
   path: readonly Key[],
@@ -134,7 +137,7 @@ function property(file: File, object: ObjectExpression, key: string, name: strin
   return { found: found.value as Expression }
 }
 
-/** Whether a property can set the key. A spread is only readable if it is an object of the same file; any other may set it. */
+/** Returns true if a property may set the key. A spread always may, unless its object is written in the same file. */
 function mayHold(file: File, each: Member, key: string): boolean {
   if (each.type !== 'SpreadElement') return (keyOf(each) ?? key) === key
   const spread = plain(file, each.argument, '', [])

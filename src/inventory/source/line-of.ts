@@ -2,7 +2,7 @@ import type { Expression, File, MemberExpression, Node } from '@babel/types'
 import type { Path } from '../schema-keys.ts'
 import { constantOf, exported, keyOf, nodesIn, syntaxOf, unwrapped } from './syntax.ts'
 
-/** Finds the line of a path in the source of an inventory. If code computes the value, it is the line of the nearest key above it. */
+/** Finds the line of a path in an inventory's source. A computed value gets the line of its nearest parent key. */
 export function spotsOf(source: string): (path: Path) => Spot | undefined {
   const syntax = syntaxOf(source)
   if ('why' in syntax) return () => undefined

@@ -9,7 +9,7 @@ import { addressesOf, type Move } from '../move.ts'
 import { schema } from '../schema.ts'
 import type { Key } from './find-value.ts'
 
-/** Returns the edits that set a member's new address and remove its old one everywhere. `raw` is what the inventory's file exports. */
+/** Returns the edits that replace a member's old address everywhere. `raw` is the export of the inventory's file. */
 export function moveEdits(raw: unknown, move: Move): InventoryEdit[] {
   const inventory = schema.parse(raw)
   const node = inventory.nodes[move.node]

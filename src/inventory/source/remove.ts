@@ -8,8 +8,9 @@ import { span, syntaxOf, usesOf } from './syntax.ts'
 import { propertyWritten, type Key } from './find-value.ts'
 
 /**
- * Removes an entry from the source of an inventory, with its comma and the comments after it on its line. A comment above it stays, as it
- * may belong to the following lines. tryInventory() finds out whether the key is still set elsewhere.
+ * Removes an entry from the source of an inventory, with its comma and the comments after it on its line. A comment
+ * above it stays, as it may belong to the following lines. tryInventory() finds out whether the key is still set
+ * elsewhere.
  */
 export function removeFromSource(source: string, path: readonly Key[]): Edited {
   const syntax = syntaxOf(source)

@@ -1,4 +1,4 @@
-/** The lines that an edit replaced in a text, with the lines around them, so that the edit can be undone after later edits elsewhere. */
+/** The lines that an edit has replaced, with their context, so that it can be undone after later edits elsewhere. */
 export interface ReplacedLines {
   before: readonly string[]
   was: readonly string[]

@@ -6,7 +6,9 @@ import { editInventory, type Edited } from './edit.ts'
 import { sourceText } from './print.ts'
 import { removeFromSource } from './remove.ts'
 
-/** Edits the source of an inventory with the values `from`, so that it has the values `to`. It inserts only literals. */
+/**
+ * Edits the source of an inventory with the values `from`, so that it has the values `to`. It inserts only literals.
+ */
 export function withValues(file: string, source: string, from: unknown, to: unknown): Edited {
   if (file.endsWith('.json')) return { kind: 'edited', text: `${JSON.stringify(to, undefined, 2)}\n` }
   return differingPaths(from, to).reduce<Edited>(

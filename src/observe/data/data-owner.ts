@@ -11,8 +11,8 @@ export interface DataOwner {
 }
 
 /**
- * Returns who owns the member's data, if it is not the account of the inventory. On a reinstalled host the old disk has IDs that no account or
- * another one has, and a copy of the data may belong to root.
+ * Returns who owns the member's data, if it is not the account of the inventory. On a reinstalled host the old disk has
+ * IDs that no account or another one has, and a copy of the data may belong to root.
  */
 export function otherDataOwner(cluster: HostCluster, on: ReachedHost): DataOwner | undefined {
   const { service, paths } = cluster

@@ -2,8 +2,8 @@ import type { HostCluster } from '../../inventory/model.ts'
 import type { ReachedHost } from '../state.ts'
 
 /**
- * Whether the host has all data that etcd needs to start: database and log, also if the WAL has its own disk. Without log files, etcd would
- * start as an empty member.
+ * Whether the host has all data that etcd needs to start: database and log, also if the WAL has its own disk. Without
+ * log files, etcd would start as an empty member.
  */
 export function hasWholeMember(cluster: HostCluster, host: ReachedHost): boolean {
   const { data, wal } = cluster.paths

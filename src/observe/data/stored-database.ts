@@ -11,7 +11,7 @@ export function databaseFile({ paths }: HostCluster): string {
   return `${paths.data}/member/snap/db`
 }
 
-/** `space --reclaim` touches this file on the hosts of running members before it compacts a database that is nearly full. */
+/** `space --reclaim` touches this file on the hosts of running members before it compacts a nearly full database. */
 export function reclaimedMark(cluster: Cluster): string {
   return `${layoutOf(cluster).stateDir}/reclaimed`
 }
@@ -42,8 +42,8 @@ export function neededBytes(observed: ObservedState): number | undefined {
 }
 
 /**
- * Whether this stopped member would stop the writes of the whole cluster when it starts. Its file may be small now: it repeats all writes
- * that it has missed, also those that have filled the others before their space was reclaimed.
+ * Whether this stopped member would stop the writes of the whole cluster when it starts. Its file may be small now: it
+ * repeats all writes that it has missed, also those that have filled the others before their space was reclaimed.
  */
 export function wouldRaiseAlarm(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
   const on = reached(observed, name)

@@ -6,7 +6,10 @@ import type { HostCluster } from '../../inventory/model.ts'
 import { isHealthy } from '../members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../state.ts'
 
-/** The first top-level keys of the v2 API, according to the members that know best. It works without quorum, and for stopped members. */
+/**
+ * Returns the first top-level keys of the v2 API, preferably from healthy members that serve this API. It also works
+ * without quorum, and for stopped members.
+ */
 export function v2KeysOf(observed: ObservedState): string[] {
   // With this setting, etcd keeps the keys of the v2 API among the others.
   const all = reachedHosts(observed).flatMap(([, on]) => (on.process?.environment[emulation] ? [] : [on]))

@@ -10,7 +10,10 @@ export function slowOperations(disk: DiskHistograms): DiskOperation[] {
   return (['fsync', 'commit'] as const).filter((operation) => isSlow(disk[operation], limitsMs[operation]))
 }
 
-/** In a small sample one outlier is the 99th percentile, so at least five must be slow. A stalled disk does not even finish five. */
+/**
+ * At least five operations must be slow, because in a small sample one outlier is the 99th percentile. A stalled disk
+ * counts too, as it does not even finish five.
+ */
 function isSlow(histogram: Histogram, limitMs: number): boolean {
   const fast = histogram.buckets.findLast(([edgeMs]) => edgeMs <= limitMs)?.[1] ?? 0
   const isStalled = histogram.sumMs > 1000 * countOf(histogram)

@@ -1,6 +1,6 @@
 import type { ReachedHost } from '../state.ts'
 
-/** Whether the file system of this path is mounted read-only, or without permission to run programs; undefined: neither. */
+/** Returns whether the path's file system is mounted read-only or forbids running programs, and else undefined. */
 export function restrictionOf(
   written: string,
   on: Pick<ReachedHost, 'mounts' | 'restricted' | 'links'>,

@@ -11,7 +11,7 @@ export type Part = 'unit' | 'settings' | 'wrapper' | 'binaries'
 /** `cluster`: the etcd-deploy cluster that owns the part; absent if another tool or a person created it. */
 export type Ownership = { kind: 'absent' } | { kind: 'ours' | 'foreign'; cluster?: string }
 
-/** Finds the owner of a part of a host. All checks use this function, so that they agree on what must not be changed. */
+/** Finds the owner of a part of a host. All checks use this function, so they agree on what must not be changed. */
 export function ownershipOf(cluster: Cluster, on: ReachedHost, part: Part): Ownership {
   const at = layoutOf(cluster)
   const paths = { unit: at.unit, settings: at.env, wrapper: at.wrapper, binaries: at.binarySums }
@@ -30,8 +30,8 @@ export function dataOwnershipOf(cluster: HostCluster, on: ReachedHost): Ownershi
 }
 
 /**
- * The data does not contain the cluster's name, so files beside it must prove that it is ours. The data of another etcd that is only
- * stopped has no such files.
+ * The data does not contain the cluster's name, so files beside it must prove that it is ours. The data of another etcd
+ * that is only stopped has no such files.
  */
 function isOurData(cluster: HostCluster, on: ReachedHost): boolean {
   const at = layoutOf(cluster)
@@ -62,8 +62,8 @@ export interface PathsInUse {
 }
 
 /**
- * The directories that the member on a host was set up with: our unit file names them, and an edit of `paths` in the inventory does not change
- * them. Undefined: the host has no unit of this cluster.
+ * The directories that the member on a host was set up with: our unit file names them, and an edit of `paths` in the
+ * inventory does not change them. Undefined: the host has no unit of this cluster.
  */
 export function pathsInUse(cluster: Cluster, on: ReachedHost): PathsInUse | undefined {
   if (ownershipOf(cluster, on, 'unit').kind !== 'ours') return undefined

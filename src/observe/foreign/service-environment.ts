@@ -17,7 +17,7 @@ export interface GivenVariable {
   wins: boolean
 }
 
-/** The settings of all drop-ins as systemd reads them: sorted by file name, and of two files with one name only the first. */
+/** Reads the settings of all drop-ins as systemd does: sorted by file name, and only the first file of each name. */
 export function addedLines({ dropIns }: AddedToService): AddedLine[] {
   const byName = new Map<string, (typeof dropIns)[number]>()
   for (const dropIn of dropIns) {
@@ -36,7 +36,7 @@ export function listOf(lines: readonly AddedLine[], key: string): { added: Added
   return { added: all.slice(last + 1), dropsUnits: last !== -1 }
 }
 
-/** Merged in systemd's order: its own environment, `Environment=`, then the files, of which etcd-deploy's is the first. */
+/** Merges variables in systemd's order: its own environment, `Environment=`, then the files, etcd-deploy's first. */
 export function givenVariables(added: AddedToService, env: string): GivenVariable[] {
   const lines = addedLines(added)
   const taken = new Set(listOf(lines, 'UnsetEnvironment').added.flatMap(({ value }) => value.split(/\s+/)))
@@ -71,8 +71,8 @@ export function isForEtcd(name: string): boolean {
 }
 
 /**
- * The process without variables that only other sources set. A restart would not remove them, so they are no drift. preflight/service.ts
- * refuses harmful ones.
+ * The process without variables that only other sources set. A restart would not remove them, so they are no drift.
+ * preflight/service.ts refuses harmful ones.
  */
 export function withoutGiven(process: ObservedProcess, added: AddedToService, envText = ''): ObservedProcess {
   const own = envValues(envText)

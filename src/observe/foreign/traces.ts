@@ -6,7 +6,7 @@ import { checkConverted } from '../found/held-data.ts'
 import { ownershipOf } from './ownership.ts'
 import type { ReachedHost } from '../state.ts'
 
-/** Signs that the member of a host belongs to another cluster, or was set up by hand. Such a member must not be changed. */
+/** Finds signs that a host's member belongs to another cluster or was set up by hand, and so must not be changed. */
 export function checkForeignTraces(cluster: Cluster, name: NodeName, host: ReachedHost): Problem[] {
   const at = layoutOf(cluster)
   const renamed = renamedService(cluster, name, host)

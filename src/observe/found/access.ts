@@ -3,7 +3,10 @@ import type { Certificate } from '../../pki/certificate.ts'
 import { admits, caFileOf, issuerOf } from './admission.ts'
 import { certificateAt, fileOf, type CertificateFile, type FoundEtcd } from './etcd.ts'
 
-/** How programs on its host reach an etcd. The paths are those of the host; without TLS, those of the certificates are empty. */
+/**
+ * Describes how programs reach the etcd on their host, with that host's paths. Without TLS, the paths of the
+ * certificates are empty.
+ */
 export interface FoundAccess {
   url: string
   /** Undefined if no etcdctl was found. */
@@ -51,7 +54,10 @@ export interface ClientCertificate {
   key: string
 }
 
-/** The client certificates on the host that the member accepts, the best one first. With etcd's auth, only the user root may do everything. */
+/**
+ * Returns the client certificates on the host that the member accepts, best first. The order matters because, with
+ * authentication, only the user root may do everything.
+ */
 export function clientCertificates(etcd: FoundEtcd, now: Date): ClientCertificate[] {
   return etcd.certificates
     .flatMap((cert): (ClientCertificate & { rank: number })[] => {
@@ -71,7 +77,10 @@ function rankOf({ name, usages }: Certificate, path: string): number {
   return /client|admin/.test(path) ? 3 : 4
 }
 
-/** The settings name the keys of the member. Those of other certificates lie beside them, under the names that cfssl, openssl and others give. */
+/**
+ * Finds the key of a certificate. The settings name the member's own keys. Other keys are beside their certificates,
+ * under the names that cfssl, openssl and other tools give them.
+ */
 export function keyOf(etcd: FoundEtcd, cert: string): string | undefined {
   for (const kind of ['', 'peer-'])
     if (fileOf(etcd, `${kind}cert-file`) === cert) return fileOf(etcd, `${kind}key-file`)

@@ -5,8 +5,8 @@ import { heldData } from './held-data.ts'
 import type { ObservedHost, ReachedHost } from '../state.ts'
 
 /**
- * Describes the host of a member that another tool has set up like that of any other member, so that its health counts for the quorum. Once
- * the member runs in our unit, nothing changes here.
+ * Describes the host of a member that another tool has set up like that of any other member, so that its health counts
+ * for the quorum. Once the member runs in our unit, nothing changes here.
  */
 export function asFound(cluster: Cluster, name: NodeName, on: ObservedHost): ObservedHost {
   const found = cluster.nodes.find((node) => node.name === name)?.found
@@ -25,7 +25,7 @@ export function asFound(cluster: Cluster, name: NodeName, on: ObservedHost): Obs
   }
 }
 
-/** Whether the host belongs to a member that another tool has set up, and has no directories of ours yet: only a conversion creates them. */
+/** Returns true if another tool has set up the host's member, and no conversion has created our directories yet. */
 export function isUntouched({ paths }: Cluster, { found, files }: ReachedHost): boolean {
   return found !== undefined && !files.has(paths.config)
 }

@@ -80,7 +80,7 @@ export function readProcesses(output: string): FoundProcess[] {
   return blocks.map(processOf)
 }
 
-/** These lines get into the inventory, and from there into the units of other hosts. So none may run or load a program. */
+/** These lines are copied to the inventory and then to the units of other hosts, so none may run or load a program. */
 const tuningLine = new RegExp(
   `^(${[
     'Environment=(GOMAXPROCS|GOGC|GOMEMLIMIT|GODEBUG|SSL_CERT_FILE|SSL_CERT_DIR)=[\\w.,:=/@+-]+$',
@@ -162,7 +162,10 @@ function starterOf(one: (name: string) => string, all: (name: string) => string[
   }
 }
 
-/** A later line replaces an earlier one, but lists add up. An empty value resets both. Our unit has the usual limit of open files too. */
+/**
+ * A later line replaces an earlier one, except that lists add up. An empty value resets either kind. The usual limit of
+ * open files is left out, as our unit sets it too.
+ */
 function effectiveLimits(lines: readonly string[]): string[] {
   let limits: string[] = []
   for (const line of lines) {

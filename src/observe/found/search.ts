@@ -13,7 +13,7 @@ export interface Searching {
   emit: Emit
 }
 
-/** Finds every etcd that runs on a host. Reads only, and leaves no file there. `folder`: another directory with client certificates. */
+/** Finds every running etcd on a host, and leaves no file there. `folder` is also searched for client certificates. */
 export async function searchEtcd({ connections, signal }: Searching, name: string, folder = ''): Promise<FoundEtcd[]> {
   const host = hostOf(connections, name)
   const options = { what: 'look for etcd', signal, timeoutMs: 30_000 }

@@ -21,7 +21,10 @@ export async function settingsOf(process: Sources): Promise<FoundSettings> {
 
 export type ParseYaml = (text: string, options: object) => unknown
 
-/** If etcd has a configuration file, it ignores all flags and variables. Otherwise flags win over variables. An empty value is not set. */
+/**
+ * If etcd has a configuration file, it ignores all flags and variables. Otherwise flags override variables. An empty
+ * value counts as not set.
+ */
 export function readSettings(
   { arguments: words, environment, config, version }: Sources,
   parse: ParseYaml,

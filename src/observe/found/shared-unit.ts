@@ -17,8 +17,8 @@ interface Unit {
 }
 
 /**
- * Returns undefined if the unit exists only to run this etcd. Otherwise returns the names of its other processes, which may be none: a unit such as
- * rc-local.service has other work at the next boot.
+ * Returns undefined if the unit exists only to run this etcd. Otherwise returns the names of its other processes, which
+ * may be none: a unit such as rc-local.service has other work at the next boot.
  */
 export function sharedWith(pid: string, { name, type, mainPid, tasks, runsContainer }: Unit): string[] | undefined {
   const own = runsContainer ? tasks.filter(({ program }) => launchers.test(program) || runtimes.test(program)) : []

@@ -19,7 +19,10 @@ interface Hashed {
 
 /** The comparison of the keys and values of all voters. */
 export interface Integrity {
-  /** `differs`: a majority agrees, and others do not. `incomplete`: no difference was found, but not all voters could be compared. */
+  /**
+   * `differs` means that a majority agrees and other members do not. `incomplete` means that no difference was found,
+   * but not all voters could be compared.
+   */
   verdict: 'equal' | 'differs' | 'no-majority' | 'incomplete'
   /** The revision at which the members have hashed their data. */
   revision: number
@@ -34,7 +37,8 @@ export interface Integrity {
 
 export function compareHashes({ revision, members }: Hashes): Integrity {
   const hashed = members.filter((each) => 'hash' in each)
-  // Hashes are comparable only after the same compaction. But a member that lacks revisions differs anyway, and may have missed it for that reason.
+  // Hashes are comparable only after the same compaction. But a member that lacks revisions differs anyway, and may
+  // have missed it for that reason.
   const [alike = []] = groups(hashed, ({ compactRevision }) => compactRevision)
   const compared = hashed.filter((each) => alike.includes(each) || (each.isBehind && !alike[0]?.isBehind))
   const byHash = groups(compared, ({ hash }) => hash)

@@ -12,7 +12,7 @@ import { isLeader, voters } from '../members.ts'
 import { reached, type ObservedState } from '../state.ts'
 import { compareHashes, type Hashes, type MemberHash } from './compare-hashes.ts'
 
-/** Asks each voter for the hash of its data at one revision. It begins again once if a compaction may have come in between. */
+/** Asks each voter for the hash of its data at one revision. Retries once if a compaction may have interfered. */
 export async function readHashes(context: ObserveContext, observed: ObservedState): Promise<Hashes> {
   const first = await readOnce(context, observed)
   const compared = compareHashes(first).members.filter(({ hash }) => hash !== null)

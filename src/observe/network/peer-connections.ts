@@ -8,9 +8,9 @@ import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
 
 /**
- * The healthy members that a restarted member must reach, for `reach_peers`: `NAME=ENDS`, where ENDS matches the addresses at which etcd
- * dials them, in the format of /proc/net/tcp. Members that are down, or that no other member reaches, are omitted, so that they do not
- * block restarts.
+ * The healthy members that a restarted member must reach, for `reach_peers`: `NAME=ENDS`, where ENDS matches the
+ * addresses at which etcd dials them, in the format of /proc/net/tcp. Members that are down, or that no other member
+ * reaches, are omitted, so that they do not block restarts.
  */
 export function peersToReach(observed: ObservedState, host: NodeName): string {
   const on = reached(observed, host)
@@ -25,7 +25,7 @@ export function peersToReach(observed: ObservedState, host: NodeName): string {
     .join(' ')
 }
 
-/** Whether a host has a connection to a member with one of these peer URLs: then that member runs, although its own host may not be read. */
+/** A connection to one of these peer URLs shows that the member runs, even if its own host cannot be read. */
 export function hasPeerConnection(observed: ObservedState, urls: readonly string[]): boolean {
   return reachedHosts(observed).some(([, on]) =>
     urls.some((url) => {
@@ -35,7 +35,7 @@ export function hasPeerConnection(observed: ObservedState, urls: readonly string
   )
 }
 
-/** Whether another member has a connection to this one. Also true if fewer than two members report their connections. */
+/** Returns true if another member is connected to this one, or if fewer than two members report their connections. */
 function isReached(observed: ObservedState, peer: NodeName, ends: string): boolean {
   const isTo = new RegExp(` (${ends}) 01$`)
   const others = reachedHosts(observed).filter(([name]) => name !== peer)
@@ -44,8 +44,8 @@ function isReached(observed: ObservedState, peer: NodeName, ends: string): boole
 }
 
 /**
- * The addresses in a member's peer certificate, in the format of /proc/net/tcp. A peer rejects connections from other addresses, but only
- * after a DNS query of up to 10 s. Until then, such a connection looks valid.
+ * The addresses in a member's peer certificate, in the format of /proc/net/tcp. A peer rejects connections from other
+ * addresses, but only after a DNS query of up to 10 s. Until then, such a connection looks valid.
  */
 export function namedAddresses(cluster: Cluster, on: ReachedHost | undefined): string {
   return peerCertificateAddresses(cluster, on)
@@ -53,7 +53,7 @@ export function namedAddresses(cluster: Cluster, on: ReachedHost | undefined): s
     .join('|')
 }
 
-/** The addresses in the peer certificate that the host has now. Empty without TLS, or if the certificate cannot be read. */
+/** Returns the addresses in the host's current peer certificate, or none if TLS is off or it cannot be read. */
 export function peerCertificateAddresses(cluster: Cluster, on: ReachedHost | undefined): string[] {
   const text = on?.files.get(layoutOf(cluster).peerCert)?.text
   if (cluster.tls.mode === 'off' || text === undefined) return []
@@ -67,8 +67,9 @@ export function peerCertificateAddresses(cluster: Cluster, on: ReachedHost | und
 }
 
 /**
- * Whether a member has a connection to at least one healthy peer. Also true if its connections are unknown. A connection to each peer is
- * not required: one that has just restarted may still be missing, and the leader would be restarted before the others.
+ * Whether a member has a connection to at least one healthy peer. Also true if its connections are unknown. A
+ * connection to each peer is not required: one that has just restarted may still be missing, and the leader would be
+ * restarted before the others.
  */
 export function reachesPeers(cluster: Cluster, observed: ObservedState, host: NodeName): boolean {
   const on = reached(observed, host)
@@ -84,8 +85,8 @@ export function reachesPeers(cluster: Cluster, observed: ObservedState, host: No
 }
 
 /**
- * Whether a member has working connections to the peer at these URLs. etcd keeps at least two; a single one may be an attempt that the peer is
- * about to reject. False if a URL has a name, as the connections only show addresses.
+ * Whether a member has working connections to the peer at these URLs. etcd keeps at least two; a single one may be an
+ * attempt that the peer is about to reject. False if a URL has a name, as the connections only show addresses.
  */
 export function isConnectedTo(cluster: Cluster, on: ReachedHost | undefined, peerUrls: readonly string[]): boolean {
   const ends = peerUrls.map((url) => remoteEnd(url, on))

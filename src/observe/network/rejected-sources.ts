@@ -36,8 +36,9 @@ export async function readRejectedSources(
 }
 
 /**
- * Reads lines such as `"10.0.0.9" does not match any of DNSNames ["localhost" "node1"]`, in which the names are those of the certificate.
- * Omits an address that the member's certificate names now: `up` has replaced it, and the line is older.
+ * Reads lines such as `"10.0.0.9" does not match any of DNSNames ["localhost" "node1"]`, in which the names are those
+ * of the certificate. Omits an address that the member's certificate names now: `up` has replaced it, and the line is
+ * older.
  */
 export function rejectedSources(cluster: Cluster, observed: ObservedState, journal: string): RejectedSource[] {
   const hosts = new Map(reachedHosts(observed))

@@ -29,8 +29,9 @@ export interface NotSeen {
 }
 
 /**
- * The admin's client certificate. Most peer ports accept it too, because it contains no address that could be wrong. One that admits only
- * members gets the member's own peer certificate: with TLS 1.2, it would end the handshake otherwise.
+ * The admin's client certificate. Most peer ports accept it too, because it contains no address that could be wrong.
+ * One that admits only members gets the member's own peer certificate: with TLS 1.2, it would end the handshake
+ * otherwise.
  */
 export type WireCredentials = Credentials & { peers?: ReadonlyMap<NodeName, Credentials | undefined> }
 
@@ -75,7 +76,7 @@ export async function observeWire(
   return { ...answer, peer: 'why' in peer ? notSeen(peer.why) : peer.peer }
 }
 
-/** The time limit for both ports of a member. A member that waits for quorum accepts a connection, but never answers. */
+/** This limit covers both ports of a member. A member that waits for quorum accepts connections but never answers. */
 const deadlineMs = 3000
 const lateText = `no answer within ${deadlineMs / 1000} s`
 

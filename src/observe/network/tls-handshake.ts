@@ -15,12 +15,15 @@ import type { StoredLeaf } from '../../pki/store.ts'
 export type Credentials = Pick<StoredLeaf, 'certificate' | 'key'>
 
 /**
- * Only the first curve gets a key before the handshake. By default, Node.js also makes one for a post-quantum algorithm, which takes most
- * of the time of a handshake. Nothing secret is sent here.
+ * Only the first curve gets a key before the handshake. By default, Node.js also makes one for a post-quantum
+ * algorithm, which takes most of the time of a handshake. Nothing secret is sent here.
  */
 const ecdhCurve = 'X25519:P-256:P-384:P-521'
 
-/** All handshakes with one certificate share a context. `ca: []` skips the many root certificates of Node.js, as no certificate is verified. */
+/**
+ * All handshakes with the same certificate share a context. Its `ca: []` skips loading the many root certificates of
+ * Node.js, as no certificate is verified.
+ */
 const contexts = new WeakMap<object, SecureContext>()
 
 function contextOf(credentials: Credentials | undefined): SecureContext {
@@ -37,8 +40,8 @@ function ownOf(credentials: Credentials | undefined): { cert?: string; key?: str
 }
 
 /**
- * A TLS handshake that shows the served certificate. It accepts every certificate, also an expired or foreign one, because the connection
- * is not trusted afterwards.
+ * A TLS handshake that shows the served certificate. It accepts every certificate, also an expired or foreign one,
+ * because the connection is not trusted afterwards.
  */
 export async function shakeHands(
   socket: Duplex,

@@ -1,7 +1,10 @@
 /** How a probe has logged in with a password. `sha256` is that of the file with the accepted one. */
 export type ObservedLogin = { kind: 'accepted'; sha256: string } | { kind: 'missing' | 'wrong' }
 
-/** Reads the line of `report_login` (use-member.sh). Undefined if etcd has not asked for a user, or has not answered the login. */
+/**
+ * Parses the line that `report_login` in use-member.sh prints. Returns undefined if etcd has not asked for a user, or
+ * has not answered the login.
+ */
 export function loginIn(stdout: string): ObservedLogin | undefined {
   const [, kind, sha256 = ''] = /^#@ login (accepted|missing|wrong) ?(\w*)$/m.exec(stdout) ?? []
   if (kind === 'accepted') return { kind, sha256 }

@@ -6,7 +6,8 @@ import { virtualDevice } from '../certificate-addresses.ts'
 import type { ObservedAddress, OtherEtcd, ReachedHost, ObservedSocket } from '../state.ts'
 
 /**
- * `10.0.0.1/24 eth0 brd 10.0.0.255 scope global secondary eth0`. From /proc, an IPv6 address is 32 hex digits, followed by its device only.
+ * `10.0.0.1/24 eth0 brd 10.0.0.255 scope global secondary eth0`. From /proc, an IPv6 address is 32 hex digits, followed
+ * by its device only.
  */
 export function readAddress(line: string): ObservedAddress | undefined {
   const [text = '', device = '', ...words] = line.split(/\s+/)
@@ -35,7 +36,10 @@ function ipv6(bytes: string[]): string {
   return new URL(`http://[${words}]`).hostname.slice(1, -1)
 }
 
-/** `line`: an address and the device of a route that uses it as source. Routes of container networks do not lead to other hosts. */
+/**
+ * Each of the `lines` has the source address and the device of a route. Routes of container networks are ignored, as
+ * they do not lead to other hosts.
+ */
 export function isRouteSource({ address }: ObservedAddress, lines: readonly string[]): boolean {
   return lines.some((line) => {
     const [source = '', device = ''] = line.split(' ')

@@ -18,7 +18,10 @@ const peer = place.extend({ listen: without(listenProblem), alsoListen: list(wit
 const client = peer.extend({ loopback: z.literal([false, 'http']).exactOptional(), advertise: list(address) })
 const endpoints = z.object({ peer, client })
 
-/** Schemas for values that hosts send. A shell, a path and a string of TypeScript can take each of these texts as it is. */
+/**
+ * These schemas check values that hosts send. Except for `text` and `unchecked`, each accepted text is safe as it is in
+ * a shell, a path and a TypeScript string.
+ */
 export const values = {
   object: z.object,
   literal: z.literal,

@@ -56,7 +56,7 @@ function featurePaths(cluster: Cluster, ...kinds: FeatureFile['kind'][]): string
   return featureFiles().flatMap((files) => pathsOf(files.list(cluster), ...kinds))
 }
 
-/** Reads everything that the steps need to know about a host. Facts that cannot change during a run are copied from `before`. */
+/** Reads all facts about a host that the steps need. Those that cannot change in a run are copied from `before`. */
 export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): Probe {
   const at = layoutOf(cluster)
   const { data, wal = '', bin, config } = clusterOn(cluster, node).paths
@@ -109,8 +109,8 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
 }
 
 /**
- * These facts in the format of the script. For variables, the names are enough: their values were checked at the first reading, and may be
- * secrets.
+ * These facts in the format of the script. For variables, the names are enough: their values were checked at the first
+ * reading, and may be secrets.
  */
 function settled({ kernel, machine, systemd, hostNames, added, sudoPath = [] }: ReachedHost): string {
   const given = Object.keys(added.environment).map((name) => `${name}=`)
@@ -128,7 +128,7 @@ function settled({ kernel, machine, systemd, hostNames, added, sudoPath = [] }: 
   ].join('\n')
 }
 
-/** Asks the member with its host's etcdctl. All requests run at the same time, and none takes longer than a few seconds. */
+/** Asks the member with its host's etcdctl. All requests run in parallel, and each takes a few seconds at most. */
 export function etcdProbe(cluster: Cluster, node: Node): Probe {
   const ports = cluster.nodes.filter(({ name }) => name !== node.name).map(({ peer }) => portInHex(peer.port))
   const own = clusterOn(cluster, node)
@@ -144,8 +144,8 @@ export const socketsProbe: Probe = {
 }
 
 /**
- * Before a bootstrap, checks whether members will reach each other's peer ports: a timeout means blocked, a refusal means open. Also finds
- * the host's own firewall.
+ * Before a bootstrap, checks whether members will reach each other's peer ports: a timeout means blocked, a refusal
+ * means open. Also finds the host's own firewall.
  */
 export function peersProbe(cluster: Cluster, node: Node): Probe {
   const others = cluster.nodes.filter((other) => other.name !== node.name)

@@ -2,7 +2,7 @@ import type { Probe, ProbeOutput } from '../../engine/playbook.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import type { ReachedHost } from '../state.ts'
 
-/** A probe that only some commands run. Its file adds the field that `parse` sets to `ReachedHost`, with `declare module`. */
+/** A probe that only some commands run. Its file uses `declare module` to add the parsed field to `ReachedHost`. */
 export interface ParsedProbe extends Probe {
   parse?(output: ProbeOutput): Partial<ReachedHost>
 }

@@ -3,8 +3,8 @@ import type { Contents } from '../contents.ts'
 import { addedByChain, chainProblems, rejectionsOf, type Rejection } from './verify-leaf.ts'
 
 /**
- * The flaws that the members of a cluster accept, as they run with them: those of the trusted CAs, of their own certificates, and of that of
- * root, with which each health check logs in. Another client's certificate proves nothing.
+ * The flaws that the members of a cluster accept, as they run with them: those of the trusted CAs, of their own
+ * certificates, and of that of root, with which each health check logs in. Another client's certificate proves nothing.
  */
 export function flawsInUse({ state, authorities, leaves }: Contents): Rejection[] {
   const proven = [...leaves.values()].filter(

@@ -6,8 +6,8 @@ import type { Element, Extension } from '../encoding/der.ts'
 import { uriHost } from './name-constraints.ts'
 
 /**
- * Lists why Go, and with it etcd, cannot read or use a certificate that OpenSSL reads: `has a negative serial number`. Go's parser has become
- * stricter with each release, so an older etcd may accept some of these.
+ * Lists why Go, and with it etcd, cannot read or use a certificate that OpenSSL reads: `has a negative serial number`.
+ * Go's parser has become stricter with each release, so an older etcd may accept some of these.
  */
 export function parserFlaws(certificate: Certificate): string[] {
   const der = derOf(certificate)
@@ -48,7 +48,10 @@ export function unsupportedSignature(certificate: Certificate): string | undefin
   return signatureNames[oid] ?? `the algorithm ${oid}`
 }
 
-/** Algorithm identifiers in hex: RSA and ECDSA with SHA-256, SHA-384 or SHA-512, Ed25519, and RSA-PSS with a salt as long as its hash. */
+/**
+ * Matches, in hex, the identifiers of these algorithms: RSA and ECDSA with SHA-256, SHA-384 or SHA-512; Ed25519; and
+ * RSA-PSS with a salt as long as its hash.
+ */
 const goodSignatures = [
   /^06092a864886f70d01010[bcd](0500)?$/,
   /^06082a8648ce3d04030[234](0500)?$/,
@@ -86,7 +89,10 @@ function keyFlaw(name: string, [algorithm, key]: Element[], isSent: boolean): st
 const namedCurve = /^06072a8648ce3d0201(06082a8648ce3d030107|06052b8104002[23])$/
 const uncompressed = 4
 
-/** The extensions that Go reads, with the levels that it reads of each, and their shape. The last column: some release rejects a critical one. */
+/**
+ * The extensions that Go reads, each with the number of levels that Go reads and its expected shape.
+ * `mustNotBeCritical` means that some release rejects the extension if it is marked critical.
+ */
 const known: Record<string, [name: string, depth: number, shape: RegExp, mustNotBeCritical?: true]> = {
   '551d0e': ['subjectKeyIdentifier', 1, /^04$/, true],
   '551d0f': ['keyUsage', 1, /^03$/],

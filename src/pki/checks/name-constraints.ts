@@ -44,7 +44,7 @@ export function readNameConstraints(value: Uint8Array): NameConstraints {
   }
 }
 
-/** The names and addresses that these constraints forbid. Go applies them to every name of a certificate, not only to the one that a client uses. */
+/** Go applies the constraints to every name and address in a certificate, not only to the one that a client uses. */
 export function forbiddenNames(constraints: NameConstraints, names: AllNames): string[] {
   const { dnsNames, ipAddresses, emails = [], uris = [] } = names
   const breaks = <T>(of: (trees: NameTrees) => T[], matches: (tree: T) => boolean): boolean => {

@@ -9,8 +9,8 @@ export interface Rejection {
   /** The names that the CA does not allow. */
   forbidden?: string[]
   /**
-   * Set if only some releases of etcd or some clients reject the certificate. The text is the same for all certificates with this flaw, so
-   * that a cluster which runs with it still gets new ones.
+   * Set if only some releases of etcd or some clients reject the certificate. The text is the same for all certificates
+   * with this flaw, so that a cluster which runs with it still gets new ones.
    */
   flaw?: string
 }
@@ -23,8 +23,9 @@ export function untolerated(all: readonly Rejection[], tolerates: Tolerates): Re
 }
 
 /**
- * Verifies a certificate by all rules that any release of Go since 1.10 has, because etcd uses Go's verifier. `authorities` is the chain
- * from the issuer to the root that members trust. Validity is compared with the hosts' clocks elsewhere, before a certificate is issued.
+ * Verifies a certificate by all rules that any release of Go since 1.10 has, because etcd uses Go's verifier.
+ * `authorities` is the chain from the issuer to the root that members trust. Validity is compared with the hosts'
+ * clocks elsewhere, before a certificate is issued.
  */
 export function rejectionsOf(leaf: Certificate, authorities: readonly Certificate[]): Rejection[] {
   const names = namesOf(leaf)
@@ -39,7 +40,10 @@ export function rejectionsOf(leaf: Certificate, authorities: readonly Certificat
   ]
 }
 
-/** Reasons why members would reject every certificate with these usages. `authorities`: the issuer, and then the CAs above it. */
+/**
+ * Returns the reasons why members would reject every certificate with these usages. `authorities` lists the issuer
+ * first, and then the CAs above it.
+ */
 export function chainProblems(authorities: readonly Certificate[], usages: readonly string[]): Rejection[] {
   return authorities.flatMap((ca, below) => [
     ...authorityProblems(ca, usages, below),
@@ -48,7 +52,10 @@ export function chainProblems(authorities: readonly Certificate[], usages: reado
   ])
 }
 
-/** The reasons that only the CAs above a signer add. Members do not trust those, but the clients of a server certificate may. */
+/**
+ * Returns the rejections that only the CAs above a signer cause. Members do not trust those CAs, but clients that
+ * verify a server certificate may.
+ */
 export function addedByChain(
   judge: (authorities: readonly Certificate[]) => Rejection[],
   { certificate, chain = [] }: { certificate: Certificate; chain?: readonly Certificate[] | undefined },

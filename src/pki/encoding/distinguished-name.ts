@@ -4,8 +4,8 @@ import { hexOf, fieldsOf, elements, type Element } from './der.ts'
 export type DistinguishedName = Subject & { cn?: string | undefined }
 
 /**
- * The fields of a certificate's subject that an inventory can set. Node's `toLegacyObject` is no alternative: it ends the process if the
- * key is on a curve without a NIST name (secp256k1, brainpool).
+ * The fields of a certificate's subject that an inventory can set. Node's `toLegacyObject` is no alternative: it ends
+ * the process if the key is on a curve without a NIST name (secp256k1, brainpool).
  */
 export function subjectOf(certificate: Uint8Array): DistinguishedName {
   const attributes = elements(fieldsOf(certificate).subject?.content).flatMap(({ content }) => elements(content))

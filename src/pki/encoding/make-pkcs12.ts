@@ -7,8 +7,8 @@ import { readKey } from '../keys.ts'
 import { encryptPbes2, encryptPkcs8 } from './pbes2.ts'
 
 /**
- * PKCS#12 (RFC 7292) with a certificate, its key and the CAs to trust: both encrypted with AES-256, the whole with an HMAC-SHA-256.
- * node-forge writes RSA keys only.
+ * PKCS#12 (RFC 7292) with a certificate, its key and the CAs to trust: both encrypted with AES-256, the whole with an
+ * HMAC-SHA-256. node-forge writes RSA keys only.
  */
 export async function makePkcs12(
   leaf: KeyPair,

@@ -6,7 +6,7 @@ import { matchesKey, type Certificate } from '../certificate.ts'
 import { keyPem, signingAlgorithm } from '../keys.ts'
 import { wrongPurpose } from '../checks/verify-leaf.ts'
 
-/** Accepts the CA of another tool if it can sign now; otherwise throws. `chainProblems` judges whether etcd accepts it. */
+/** Returns the CA of another tool, or throws if it cannot sign now. `chainProblems` checks if etcd accepts it. */
 export function foreignCa(certificates: readonly Certificate[], keyObject: KeyObject, now: Date): KeyPair {
   const key = keyPem(keyObject)
   const certificate = certificates.find((each) => matchesKey(each, key))

@@ -3,7 +3,7 @@ import type { Secret } from '../../base/secret.ts'
 import { notReadable, withPlainLines } from './file-format.ts'
 import { wrongPassphrase } from '../wrong-passphrase.ts'
 
-/** The private key in a file of another tool: the first one in PEM, or one in DER. Asks for the passphrase only if the key is encrypted. */
+/** Reads the first PEM key, or a DER key, from another tool's file. Asks for the passphrase only if it is needed. */
 export async function readForeignKey(
   pem: Secret,
   { file, passphrase }: { file: string; passphrase: () => Promise<Secret> },
@@ -38,7 +38,7 @@ function isEncrypted(block: string): boolean {
   return block.includes('BEGIN ENCRYPTED') || /^Proc-Type: 4,ENCRYPTED/m.test(block)
 }
 
-/** Tries OpenSSL first. node-forge still reads the algorithms that OpenSSL calls legacy (RC2, single DES, MD5 with PBES1). */
+/** Tries OpenSSL, then node-forge, which still reads OpenSSL's legacy algorithms (RC2, single DES, MD5 with PBES1). */
 async function decrypted(block: string, passphrase: string): Promise<KeyObject | undefined> {
   const key = attempt(() => createPrivateKey({ key: block, passphrase }))
   if (key !== undefined) return key

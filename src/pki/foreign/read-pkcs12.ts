@@ -22,7 +22,8 @@ export async function readPkcs12(
   const der = parse(forge, bytes, file)
   const secret = await passphrase()
   const typed = secret.reveal()
-  // PBES2 needs the passphrase in UTF-8, older algorithms in UTF-16. The library does not convert it, so both forms are tried.
+  // PBES2 needs the passphrase in UTF-8, older algorithms in UTF-16. The library does not convert it, so both forms are
+  // tried.
   for (const form of new Set([typed, forge.util.encodeUtf8(typed)])) {
     try {
       return contents(forge, forge.pkcs12.pkcs12FromAsn1(der, form))

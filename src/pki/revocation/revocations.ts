@@ -1,7 +1,7 @@
 import { canonicalSerial } from '../certificate.ts'
 import type { Revocation, State } from '../state.ts'
 
-/** Adds revocations. A certificate that was already revoked keeps its first date. Returns undefined if nothing is new. */
+/** Adds revocations, or returns undefined if none is new. A certificate that is revoked again keeps its first date. */
 export function withRevoked(state: State, revocations: readonly Revocation[]): State | undefined {
   const known = new Map(state.revoked.map((each) => [each.serial, each]))
   for (const each of revocations) {

@@ -6,8 +6,9 @@ import { elements, encode, hexOf, sequenceIn } from '../encoding/der.ts'
 export const mostAnswerBytes = 2 ** 20
 
 /**
- * Finds the certificates in what a CA has returned: X.509 or PKCS#7, as DER, PEM or bare Base64, in UTF-8 or UTF-16. PEM may be inside JSON,
- * as cfssl and Vault print it, or quoted in an e-mail. Returns none if the bytes are something else.
+ * Finds the certificates in what a CA has returned: X.509 or PKCS#7, as DER, PEM or bare Base64, in UTF-8 or UTF-16.
+ * PEM may be inside JSON, as cfssl and Vault print it, or quoted in an e-mail. Returns none if the bytes are something
+ * else.
  */
 export function certificatesIn(bytes: Buffer): Certificate[] {
   const binary = fromDer(bytes)

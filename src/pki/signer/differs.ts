@@ -2,7 +2,10 @@ import { bundleOf } from '../certificate.ts'
 import type { PkiStore } from '../store.ts'
 import { issuingCaOf } from './issuing-ca.ts'
 
-/** Whether this generation has another signer than the inventory, or only one of them has a signer. Throws if its file is unreadable. */
+/**
+ * Returns true if this generation and the inventory have different signers, or if only one of them has a signer. Throws
+ * if the file with the signer's CA cannot be read.
+ */
 export function differsFromSigner(store: PkiStore, generation = store.generation): boolean {
   const { signer } = store.signing
   const used = store.signerCa(generation)

@@ -12,14 +12,17 @@ export type WantedLeaf = Omit<LeafRequest, 'notBefore'> & {
   allowedCns?: readonly string[] | undefined
 }
 
-/** The content of a request. A signer may add to it, so later runs compare the inventory with this, not with the certificate. */
+/** A request's content. Later runs compare the inventory with this, because a signer may add to the certificate. */
 export type Requested = Pick<LeafRequest, 'cn' | 'subject' | 'key' | 'dnsNames' | 'ipAddresses'> & {
   usages: string[]
   /** etcd reads the common name, so the signer must not change it. */
   keepsCn: boolean
 }
 
-/** `kinds`: all that this signer signs. If members do not admit its certificates, the gateway does not use the server certificate. */
+/**
+ * `kinds` lists all kinds that this signer signs. If members do not admit its certificates as clients, the gateway does
+ * not use the server certificate, which then needs only `serverAuth`.
+ */
 export function requestedOf(wanted: WantedLeaf, kinds: readonly LeafKind[]): Requested {
   const { kind, cn, subject, key, dnsNames, ipAddresses, allowedCns } = wanted
   const usages = kind === 'server' && !kinds.includes('client') ? ['serverAuth'] : usagesOf(kind)

@@ -12,7 +12,7 @@ import { labelOf, type WantedLeaf } from './request.ts'
 
 export type Program = Pick<Signer, 'folder' | 'timeoutMs'> & { signWith: readonly string[] }
 
-/** Runs `signWith` for one request, which it also gets on stdin. Returns the certificates that it has written or printed. */
+/** Runs `signWith` for one request, also passed on stdin, and returns the certificates that it writes or prints. */
 export async function runSigner(program: Program, wanted: WantedLeaf, request: string): Promise<Certificate[]> {
   const folder = await mkdtemp(join(tmpdir(), 'etcd-deploy-request-'))
   const files = { request: join(folder, 'request.csr'), certificate: join(folder, 'certificate.crt') }

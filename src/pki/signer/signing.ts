@@ -85,7 +85,10 @@ export class Signing {
     return isSignerOf(this.signer, ca.certificate) && this.#waiting(wanted, ca) !== undefined
   }
 
-  /** Returns a certificate for each request, valid on all hosts. Throws if one is missing, and names the requests for a person. */
+  /**
+   * Returns a certificate for each request, valid on all hosts. If one is missing, it throws an error that lists the
+   * requests for a person to sign.
+   */
   async sign<T extends WantedLeaf>(all: readonly T[], ca: SignerCa): Promise<Signed<T>[]> {
     const lagMs = Math.max(0, ...all.map((wanted) => wanted.lagMs ?? 0))
     const signed: Signed<T>[] = []
@@ -104,7 +107,7 @@ export class Signing {
     return signed
   }
 
-  /** Like `sign`, but keeps the answers for a later `sign`. So an operation has its certificates before its first change. */
+  /** Gets and keeps the answers for a later `sign`, so an operation has its certificates before its first change. */
   async prepare(all: readonly WantedLeaf[], ca: SignerCa): Promise<void> {
     await this.request(all, ca)
     const lacking = this.#lacking(all, ca)

@@ -3,8 +3,9 @@ import type { Endpoints, Node } from '../../inventory/model.ts'
 import { sameEndpoints, wished, type Wish } from '../../inventory/move.ts'
 
 /**
- * The `change-ip` command that moves a member from its present peer URL to the one in the edited inventory. If its flags cannot express all
- * differences from the present endpoints (`stands`), the command has no flags and reads the new addresses from the inventory.
+ * The `change-ip` command that moves a member from its present peer URL to the one in the edited inventory. If its
+ * flags cannot express all differences from the present endpoints (`stands`), the command has no flags and reads the
+ * new addresses from the inventory.
  */
 export function changeIpLine(node: Node, [before, after]: [URL, URL], stands: Endpoints | undefined): string {
   const { name, peer, client } = node

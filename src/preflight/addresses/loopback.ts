@@ -11,7 +11,10 @@ export function isLoopbackHost(address: string): boolean {
   return address === 'localhost' || isLoopback(address)
 }
 
-/** Whether a member would connect to its own host instead of its peer. If both have loopback addresses, tunnels connect them. */
+/**
+ * Returns true if a member would connect to its own host instead of its peer. If both members have loopback addresses,
+ * they are taken to be connected by tunnels.
+ */
 export function leadsBack(from: Node, to: Node): boolean {
   return isLoopbackHost(to.peer.address) && !isLoopbackHost(from.peer.address)
 }

@@ -3,7 +3,10 @@ import type { Cluster, Node } from '../../inventory/model.ts'
 import { reached, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import { isLoopbackHost } from './loopback.ts'
 
-/** Refuses if a host finds itself, or a third host, under the name of another member: as on clones that keep the hosts file of the original. */
+/**
+ * Refuses if a host resolves the name of another member to itself or to a third host. This happens on clones that keep
+ * the hosts file of the original.
+ */
 export function peerNameProblems(
   cluster: Cluster,
   { name }: Node,

@@ -5,7 +5,10 @@ import type { Problem } from '../../engine/problem.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { PkiStore } from '../../pki/store.ts'
 
-/** Warns if the inventory has roles, and others than members can get around them at the peer port. Without TLS, the inventory has a warning. */
+/**
+ * Warns if the inventory has roles that others than members can bypass at the peer port. Without TLS, the check of the
+ * inventory already warns.
+ */
 export function peerPortProblems(cluster: Cluster, store: PkiStore | undefined): Problem[] {
   const facts = cluster.auth && cluster.tls.mode !== 'off' ? openPeerPort(peerPortOf(cluster, store)) : undefined
   return facts === undefined ? [] : [{ error: new DeployError(facts), warning: true }]

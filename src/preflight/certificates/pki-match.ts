@@ -79,7 +79,7 @@ export function checkPkiMatch(cluster: Cluster, observed: ObservedState, store: 
   })
 }
 
-/** A certificate of another CA is no sign of a later copy of `pki/`: an operator has put it there, and it is replaced. */
+/** Another CA's certificate does not point to a newer `pki/`: an operator has installed it, and it gets replaced. */
 function isOurs(store: PkiStore, leaf: Certificate): boolean {
   return store.authorities.some(({ certificate }) => signedBy(leaf, certificate))
 }

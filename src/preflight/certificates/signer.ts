@@ -7,7 +7,7 @@ import { issuingCaOf } from '../../pki/signer/issuing-ca.ts'
 import { labelOf, type WantedLeaf } from '../../pki/signer/request.ts'
 import type { PkiStore } from '../../pki/store.ts'
 
-/** The warnings of `plan` and `up` about `tls.signer`. `outdated`: certificates that work, and whose replacement can wait. */
+/** Warns about `tls.signer` in `plan` and `up`. The `outdated` certificates work, so their replacement can wait. */
 export function signerProblems(
   cluster: Cluster,
   store: PkiStore | undefined,
@@ -49,7 +49,10 @@ export function sharedCaProblems(cluster: Cluster): Problem[] {
   return sharedCaWarnings(cluster).map((facts) => ({ error: new DeployError(facts), warning: true }))
 }
 
-/** Only the user knows whether a CA signs for others, and `for` records the answer. But a root admits the CAs below it too. */
+/**
+ * Only the user knows whether a CA also signs for others, and setting `for` records the answer. A root CA gets the
+ * warning anyway, because members then admit the CAs below it too.
+ */
 function sharedCaWarnings({ pki: { signer } }: Cluster): ErrorFacts[] {
   if (signer?.for.includes('client') !== true) return []
   return orUnreadable(() => {

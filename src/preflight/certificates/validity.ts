@@ -25,8 +25,8 @@ export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined,
 }
 
 /**
- * Certificates that are not valid yet by a host's clock, are revoked, or are due for renewal. `restarted`: members that restart without new
- * certificates. With a revoked one, such a member could not connect again, so it refuses the run.
+ * Certificates that are not valid yet by a host's clock, are revoked, or are due for renewal. `restarted`: members that
+ * restart without new certificates. With a revoked one, such a member could not connect again, so it refuses the run.
  */
 export function validityProblems(
   cluster: Cluster,
@@ -71,7 +71,7 @@ function notYetValid(
     )
 }
 
-/** Members with revoked certificates. They keep their connections, but after a restart the others accept no new ones. */
+/** A member with a revoked certificate keeps its connections, but after a restart the others accept no new ones. */
 export function checkRevoked(cluster: Cluster, store: PkiStore | undefined, on?: ReadonlySet<NodeName>): Problem[] {
   if (store === undefined || cluster.tls.mode === 'off') return []
   const leaves = cluster.nodes

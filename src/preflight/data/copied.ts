@@ -6,8 +6,8 @@ import { memberList } from '../../observe/members.ts'
 import { reached, type ObservedState } from '../../observe/state.ts'
 
 /**
- * Hosts with a copy of another member's data. etcd would start with the ID of that member, so it never becomes healthy, and gives that member
- * its own name in the member list.
+ * Hosts with a copy of another member's data. etcd would start with the ID of that member, so it never becomes healthy,
+ * and gives that member its own name in the member list.
  */
 export function checkCopiedData(cluster: Cluster, observed: ObservedState): Problem[] {
   const members = memberList(observed) ?? []
@@ -18,7 +18,8 @@ export function checkCopiedData(cluster: Cluster, observed: ObservedState): Prob
     if (owner === undefined || owner === node) return []
     const theirs = reached(observed, owner.name)
     const idOfOwner = theirs?.etcd?.status?.memberId ?? theirs?.logIds?.memberId
-    // If the owner's host has other data, the addresses in the inventory differ from those in etcd, and nothing was copied.
+    // If the owner's host has other data, the addresses in the inventory differ from those in etcd, and nothing was
+    // copied.
     if (idOfOwner !== undefined && idOfOwner !== id) return []
     return refusalOn(node.name, {
       code: 'data-copied',

@@ -10,8 +10,8 @@ import { checkQuorumToReplace } from '../quorum/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../observe/state.ts'
 
 /**
- * Whether the member serves from files that were deleted, for example by a purge of the distribution's etcd package. The kernel keeps them
- * until the process ends, so a stop or restart loses the data.
+ * Whether the member serves from files that were deleted, for example by a purge of the distribution's etcd package.
+ * The kernel keeps them until the process ends, so a stop or restart loses the data.
  */
 export function runsOnDeletedData(cluster: HostCluster, on: ReachedHost): boolean {
   if (on.process === undefined) return false

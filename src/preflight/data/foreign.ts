@@ -10,8 +10,8 @@ import { checkConverted, heldData, nameOf } from '../../observe/found/held-data.
 import type { ReachedHost } from '../../observe/state.ts'
 
 /**
- * Reasons not to stop a member or rename its data: it may belong to another cluster. `clusterId`: the ID that etcd gave this cluster, if
- * known. It identifies the data on a host that was reinstalled.
+ * Reasons not to stop a member or rename its data: it may belong to another cluster. `clusterId`: the ID that etcd gave
+ * this cluster, if known. It identifies the data on a host that was reinstalled.
  */
 export function checkHostIsOurs(all: Cluster, host: NodeName, on: ReachedHost, clusterId?: string): Problem[] {
   const cluster = clusterOn(all, host)

@@ -9,8 +9,8 @@ import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../
 import { archivedDataOf } from '../../observe/data/archived-data.ts'
 
 /**
- * Names an unmounted file system as the most likely cause, then an interrupted `down`. `waiting`: stopped members that must start before
- * this member can be replaced.
+ * Names an unmounted file system as the most likely cause, then an interrupted `down`. `waiting`: stopped members that
+ * must start before this member can be replaced.
  */
 export function dataGone(
   cluster: Cluster,

@@ -10,9 +10,9 @@ import { isHealthy, mayBeMember, memberList } from '../../observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 
 /**
- * Reasons not to add an unlisted node now: `member add` would replace data that may be newer than the cluster's. A member that was started
- * with --force-new-cluster lists only itself, whatever the others had committed. The list of a majority is reliable: removing a member
- * needs quorum, so a removed member has no writes that the others lack.
+ * Reasons not to add an unlisted node now: `member add` would replace data that may be newer than the cluster's. A
+ * member that was started with --force-new-cluster lists only itself, whatever the others had committed. The list of a
+ * majority is reliable: removing a member needs quorum, so a removed member has no writes that the others lack.
  */
 export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
   const unlisted = unlistedWithData(cluster, observed)

@@ -5,8 +5,9 @@ import { dataOwnershipOf } from '../../observe/foreign/ownership.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 
 /**
- * Reasons not to rename the data in our data directory: nothing shows that it belongs to this cluster. An etcd that is only stopped for
- * now, such as a static pod of Kubernetes, leaves its data exactly like this. `clusterId`: the ID that etcd gave this cluster, if known.
+ * Reasons not to rename the data in our data directory: nothing shows that it belongs to this cluster. An etcd that is
+ * only stopped for now, such as a static pod of Kubernetes, leaves its data exactly like this. `clusterId`: the ID that
+ * etcd gave this cluster, if known.
  */
 export function checkForeignData(
   cluster: Cluster,
@@ -29,7 +30,7 @@ export function checkForeignData(
   })
 }
 
-/** Finds hosts whose member belongs to an earlier or later cluster than the one with this ID. Both have the same name and the same CA. */
+/** Finds hosts whose member belongs to an earlier or later cluster, which has the same name and CA but another ID. */
 export function checkClusterId(observed: ObservedState, clusterId: string): Problem[] {
   return reachedHosts(observed).flatMap(([host, { etcd, logIds, formed }]) => {
     const other = [etcd?.clusterId, logIds?.clusterId, formed?.clusterId].find(

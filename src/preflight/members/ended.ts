@@ -8,8 +8,8 @@ import { disableOwn } from './pending-cleanup.ts'
 import { reached, reachedHosts, type ObservedState } from '../../observe/state.ts'
 
 /**
- * A member of an ended cluster may still run. `status` recognises this warning by its class and replaces it with the state that it has
- * observed.
+ * A member of an ended cluster may still run. `status` recognises this warning by its class and replaces it with the
+ * state that it has observed.
  */
 export class EndedMemberWarning extends DeployError {
   readonly member: EndedMember

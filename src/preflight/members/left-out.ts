@@ -7,8 +7,8 @@ import type { PkiStore } from '../../pki/store.ts'
 import { recoverAdvice } from '../quorum/lost.ts'
 
 /**
- * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the others wait for it, and no
- * edit of the inventory changes that.
+ * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the
+ * others wait for it, and no edit of the inventory changes that.
  */
 export function leftOutMembers(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): Problem[] {
   const waits = reachedHosts(observed).some(([, on]) => isLeaderless(on))

@@ -37,16 +37,16 @@ export function membershipProblems(cluster: Cluster, withRemoved: ObservedState,
   if (memberList(observed) === undefined) return [...versions, ...movedBySettings(cluster, observed)]
   return [
     ...versions,
-    // A dead member must be removed first: while a member is down, etcd rejects every add. If several are to be removed, each has its own
-    // run.
+    // A dead member must be removed first: while a member is down, etcd rejects every add. If several are to be
+    // removed, each has its own run.
     ...(leaves === undefined ? unlisted(cluster, observed) : []),
     ...memberProblems(cluster, observed, coming),
   ]
 }
 
 /**
- * If no member returns the member list, the settings on the hosts show where etcd knows its members. With other addresses in these
- * settings, the members would never find each other again.
+ * If no member returns the member list, the settings on the hosts show where etcd knows its members. With other
+ * addresses in these settings, the members would never find each other again.
  */
 function movedBySettings(cluster: Cluster, observed: ObservedState): Problem[] {
   return cluster.nodes.flatMap((node) => {

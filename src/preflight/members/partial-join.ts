@@ -8,7 +8,10 @@ export function isHalfJoined({ isLearner, name }: MemberEntry): boolean {
   return isLearner || name === ''
 }
 
-/** An add was interrupted and its record is lost. Waiting for such a member would never end, as a learner rejects reads. */
+/**
+ * Refuses a member whose `member add` was interrupted and whose operation record is lost. Waiting for such a member
+ * would never end, as a learner rejects reads.
+ */
 export function unfinishedJoin(name: NodeName, { isLearner }: MemberEntry): Problem[] {
   return refusalOn(name, {
     code: 'join-unfinished',

@@ -30,8 +30,8 @@ export function memberText({ id, name, peerUrls }: MemberEntry): string {
 }
 
 /**
- * How to correct the inventory if only etcd has a member. A member with the name of a node cannot be added to `nodes`, because one of the
- * two has replaced the other.
+ * How to correct the inventory if only etcd has a member. A member with the name of a node cannot be added to `nodes`,
+ * because one of the two has replaced the other.
  */
 export function unlistedAdvice(cluster: Cluster, observed: ObservedState, member: MemberEntry): string[] {
   const called = nameOf(cluster, observed, member)

@@ -42,7 +42,7 @@ export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed:
   ].slice(0, 1)
 }
 
-/** Reasons why a member cannot be removed now. It is found by its ID; if etcd no longer lists it, there is no reason. */
+/** Returns the reasons why the member with this ID cannot be removed now, or none if etcd no longer lists it. */
 export function checkQuorumToRemove(
   cluster: Cluster,
   { id, name: called }: Pick<RemovedMember, 'id' | 'name'>,
@@ -89,7 +89,8 @@ function lastVoter(name: string, withLearners: boolean): Problem[] {
 }
 
 /**
- * Without quorum, etcd neither returns its member list nor removes a member. The healthy nodes of the inventory show how many are missing.
+ * Without quorum, etcd neither returns its member list nor removes a member. The healthy nodes of the inventory show
+ * how many are missing.
  */
 export function withoutList(cluster: Cluster, name: NodeName, observed: ObservedState, what = 'removed'): Problem[] {
   const verdict = mayRemove(name, voters(cluster, observed))

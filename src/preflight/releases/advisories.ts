@@ -7,7 +7,10 @@ export interface Advisory {
   text: string
   /** The first affected release, if older ones are known to be free of the bug. */
   since?: string
-  /** The first fixed release of each minor version, in rising order. Older minor versions count as affected, newer ones as fixed. */
+  /**
+   * The first fixed release of each minor version, in ascending order. Older minor versions count as affected, and
+   * newer ones as fixed.
+   */
   fixed: readonly string[]
   /** With it, a user can do more than its roles allow. */
   bypassesRoles?: true
@@ -20,7 +23,10 @@ export function advisoriesOf(version: string): (Advisory & { fixedIn: string })[
     .map((each) => ({ ...each, fixedIn: each.fixed.find((fix) => compareVersions(fix, version) > 0) ?? '' }))
 }
 
-/** Bugs that damage data or stall a cluster, and security advisories, from etcd's changelogs. A new one needs only an entry here. */
+/**
+ * Lists the security advisories and the bugs that damage data or stall a cluster, from etcd's changelogs. A new
+ * advisory needs only an entry here.
+ */
 const advisories: readonly Advisory[] = [
   { id: 'etcd-io/etcd#11613', text: 'a defragmentation can damage the data', fixed: ['3.3.19', '3.4.4'] },
   { id: 'etcd-io/etcd#11651', text: 'with auth, the data of members can diverge', fixed: ['3.3.21', '3.4.8'] },

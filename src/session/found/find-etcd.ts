@@ -35,8 +35,8 @@ export async function findEtcd(context: Lending, name: string, folder?: string):
 }
 
 /**
- * Some containers have etcd, but no etcdctl. Puts one into a directory that the host removes after a quarter of an hour, also if
- * this run is killed. Returns its path.
+ * Some containers have etcd, but no etcdctl. Puts one into a directory that the host removes after a quarter of an
+ * hour, also if this run is killed. Returns its path.
  */
 async function lendEtcdctl(host: Host, { version }: FoundEtcd, { cluster, emit, signal }: Lending): Promise<string> {
   const options = { what: 'lend etcdctl to the host', signal, timeoutMs: 300_000 }

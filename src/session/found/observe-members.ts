@@ -9,8 +9,9 @@ import { reached, type ObservedState, type ReachedHost } from '../../observe/sta
 import type { ProbeOf } from '../../observe/probe/parsed.ts'
 
 /**
- * Reads all hosts, also with members that another tool has set up: the returned cluster tells how to reach these. Only for commands that change
- * no member, and for `adopt`. With `lendsNothing`, a member whose host has no etcdctl is found, but not asked.
+ * Reads all hosts, also with members that another tool has set up: the returned cluster tells how to reach these. Only
+ * for commands that change no member, and for `adopt`. With `lendsNothing`, a member whose host has no etcdctl is
+ * found, but not asked.
  */
 export async function observeMembers(
   context: ObserveContext & { lendsNothing?: true },

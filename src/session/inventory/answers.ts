@@ -65,7 +65,7 @@ const questions: readonly Question[] = [
   { option: 'tls', words: 'TLS: mutual, server or off', path: ['tls', 'mode'], otherwise: 'mutual' },
 ]
 
-/** Builds the inventory from flags and answers. An invalid flag fails the command, an invalid answer repeats the question. */
+/** Builds the inventory from flags and answers. An invalid flag is an error; an invalid answer repeats the question. */
 export async function answersOf(options: InitOptions, context: Answering): Promise<Raw> {
   const missing = questions.filter(({ option, otherwise }) => otherwise === undefined && options[option] === undefined)
   if (context.ask === undefined && missing.length > 0) throw unanswered(missing)
@@ -141,7 +141,7 @@ function unanswered(missing: readonly Question[]): DeployError {
   )
 }
 
-/** Converts `10.0.0.1 10.0.0.2` or `db1=10.0.0.1,db2=etcd2.example.com` to the `nodes` of an inventory. Returns an Error for invalid text. */
+/** Converts `10.0.0.1 10.0.0.2` or `db1=10.0.0.1,db2=etcd2.example.com` to the `nodes` of an inventory. */
 function nodesIn(text: string): Record<string, { address: string }> | Error {
   const words = text.split(/[\s,]+/).filter((word) => word !== '')
   const nodes = words.map((word, index): [string, { address: string }] => {

@@ -7,8 +7,8 @@ import type { Cluster } from '../../inventory/model.ts'
 import { tryInventory } from '../../inventory/trial.ts'
 
 /**
- * Refuses a name that is no inventory, and never overwrites a file. Returns the path without links, such as /tmp on macOS: the relative
- * paths in an inventory start at its real directory.
+ * Refuses a name that is no inventory, and never overwrites a file. Returns the path without links, such as /tmp on
+ * macOS: the relative paths in an inventory start at its real directory.
  */
 export async function newInventoryPath(given = 'inventory.ts'): Promise<string> {
   const file = resolve(given)

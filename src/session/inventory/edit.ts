@@ -54,8 +54,8 @@ export async function editInventoryFile(
 }
 
 /**
- * Checks an edit of the inventory, shows its diff, asks the user and writes the file. If code computes the value, it prints the edit that
- * the user must make.
+ * Checks an edit of the inventory, shows its diff, asks the user and writes the file. If code computes the value, it
+ * prints the edit that the user must make.
  */
 export async function changeInventoryFile(
   { cluster: { file }, emit, ask, sharing }: Editing,

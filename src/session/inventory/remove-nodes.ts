@@ -8,7 +8,7 @@ import { nodeEntry } from '../../inventory/source/node-entry.ts'
 import { sameEndpoints } from '../../inventory/move.ts'
 import type { Edited } from '../../inventory/source/edit.ts'
 
-/** Deletes nodes from the inventory. Returns `computed` if code creates the nodes: then a warning says what the user must edit. */
+/** If code creates the nodes, this returns `computed` and prints a warning with the edits that the user must make. */
 export async function removeFromInventory(
   session: Editing,
   nodes: readonly Node[],
@@ -17,7 +17,8 @@ export async function removeFromInventory(
 ): Promise<'edited' | 'computed'> {
   const { deliveries = [] } = session.cluster
   const isRemoved = ({ machine }: Delivery): boolean => nodes.some(({ name }) => name === machine.name)
-  // Without its node, a name in `deliver.to` would mean an SSH host. The last entry goes first, so that the others keep their indexes.
+  // Without its node, a name in `deliver.to` would mean an SSH host. The last entry goes first, so that the others keep
+  // their indexes.
   const listed = [...Map.groupBy(deliveries, ({ client }) => client)].flatMap(([client, all]) =>
     all
       .flatMap((each, index) => (isRemoved(each) ? [['tls', 'clients', client, 'deliver', 'to', index]] : []))

@@ -6,7 +6,7 @@ import { pathText } from '../../inventory/mistakes/describe.ts'
 import type { InventoryEdit } from '../../inventory/source/edit.ts'
 import type { Cluster } from '../../inventory/model.ts'
 
-/** Returns the cluster that the edited inventory would describe, also if code computes the values. Throws if it would be invalid. */
+/** Returns the cluster that the edits would produce, even if code computes the values. Throws if it is invalid. */
 export async function afterEdits(
   cluster: Cluster,
   editsOf: (inventory: unknown) => readonly InventoryEdit[],
@@ -17,7 +17,10 @@ export async function afterEdits(
   return { cluster: editedCluster(cluster.file, withEdits(inventory, edits), next), edits }
 }
 
-/** The values from which the cluster was made. With shared state, they may be newer than those that its file has exported. */
+/**
+ * The values from which the cluster was made. With shared state, they may be newer than those that its file has
+ * exported.
+ */
 export async function declaredValues({ state, file }: Cluster): Promise<unknown> {
   return state?.declared ?? (await readInventory(file)).inventory
 }

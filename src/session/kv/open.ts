@@ -21,8 +21,9 @@ import type { Session } from '../session.ts'
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 
 /**
- * Connects to the member of a host through SSH, and logs in as etcdctl does there. The certificate and the password come from the host, and
- * stay in memory. Observe the hosts first: that finds members of other tools, and lends a password that a host lacks. Close the client.
+ * Connects to the member of a host through SSH, and logs in as etcdctl does there. The certificate and the password
+ * come from the host, and stay in memory. Observe the hosts first: that finds members of other tools, and lends a
+ * password that a host lacks. Close the client.
  */
 export async function openKv(context: Context, name: NodeName): Promise<KvClient> {
   const line = await lineToMember(context, name)

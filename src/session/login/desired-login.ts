@@ -5,7 +5,7 @@ import { desiredPassword, type LoginSources } from './desired-password.ts'
 
 export type DesiredLogin = (observed: ObservedState) => Promise<Pick<DesiredState, 'rootPassword' | 'throwawayRoot'>>
 
-/** The part of the desired state for a cluster that needs the password of root. Only a restore may replace an unknown password. */
+/** Adds root's password to the desired state of a cluster that needs it. Only a restore may replace an unknown one. */
 export function desiredLogin(sources: LoginSources, { isRestore }: { isRestore: boolean }): DesiredLogin {
   const passwordOf = desiredPassword(sources)
   return async (observed) => {

@@ -11,8 +11,9 @@ import { declaredPassword, keptPassword, type PasswordFile, type PasswordSources
 export type LoginSources = PasswordSources & Pick<Session, 'emit' | 'ask' | 'state'>
 
 /**
- * Returns a function that finds the password that the hosts must keep: the one that etcd accepts, which need not be that of the inventory
- * yet. It answers undefined if the hosts have it already, so that a password that is not at hand blocks nothing.
+ * Returns a function that finds the password that the hosts must keep: the one that etcd accepts, which need not be
+ * that of the inventory yet. It answers undefined if the hosts have it already, so that a password that is not at hand
+ * blocks nothing.
  */
 export function desiredPassword(sources: LoginSources): (observed: ObservedState) => Promise<PasswordFile | undefined> {
   const { password: path } = loginLayoutOf(sources.cluster)

@@ -8,7 +8,9 @@ import { applyWave } from '../stages/apply.ts'
 import type { Session } from '../session.ts'
 import { keptPassword, passwordFile } from './passwords.ts'
 
-/** Installs a password of root that etcd does not have yet, and will get without a login. The caller holds the locks. */
+/**
+ * Installs a password of root that etcd does not have yet, and will get without a login. The caller holds the locks.
+ */
 export async function keepOnHosts(session: Session, password: Secret): Promise<void> {
   const { cluster, connections } = session
   const at = loginLayoutOf(cluster)

@@ -6,9 +6,10 @@ import { lend, newLoanFolder } from './lend.ts'
 import { declaredPassword, keptPassword, type PasswordSources } from './passwords.ts'
 
 /**
- * Lets all scripts log in, also on a host that does not keep the right password: before the first `up`, after a change of the password, or
- * before `adopt --convert`. If a probe reports this, the host is lent the passwords of the inventory and of the other hosts, and the probe
- * is repeated. So a host that keeps the right one costs no round trip, and no question.
+ * Lets all scripts log in, also on a host that does not keep the right password: before the first `up`, after a change
+ * of the password, or before `adopt --convert`. If a probe reports this, the host is lent the passwords of the
+ * inventory and of the other hosts, and the probe is repeated. So a host that keeps the right one costs no round trip,
+ * and no question.
  */
 export function lendingPasswords(sources: PasswordSources): ReadonlyMap<string, Connection> {
   let known: Promise<Uint8Array[]> | undefined

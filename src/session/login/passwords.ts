@@ -53,7 +53,10 @@ export async function keptPassword(
   return bytes.length === 0 ? undefined : new Secret(bytes)
 }
 
-/** The checksum of a file appears in scripts, which sudo may record. The second line makes it slow to guess the password from it. */
+/**
+ * The file's checksum appears in scripts, which sudo may record. The file's second line makes it slow to guess the
+ * password from that checksum.
+ */
 export async function passwordFile(password: Secret, salt: string): Promise<PasswordFile> {
   const hash = await promisify<string, string, number, Buffer>(scrypt)(password.reveal(), salt, 32)
   return new Secret(Buffer.from(`${password.reveal()}\n${hash.toString('hex')}\n`))

@@ -32,7 +32,7 @@ interface Cancelled {
   confirmClaim: ConfirmClaim
 }
 
-/** Cancels an operation that has not changed any member yet. Reverts the inventory and deletes the record from all hosts. */
+/** Cancels an operation that has changed no member yet. Reverts the inventory, and deletes the record on all hosts. */
 export async function abortOperation(
   session: Session,
   { name, isMeant = () => true, confirmClaim }: Cancelled,

@@ -3,7 +3,7 @@ import type { ClusterChange } from '../stages/cluster-change.ts'
 import { knownOperation } from './registry.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 
-/** Returns the change with which a run may install the files of `pki/` while this operation is unfinished, or undefined if it may not. */
+/** Returns the change that lets a run install the files of `pki/` during this operation, or undefined if none may. */
 export async function certificatesBeside(unfinished: OperationRecord): Promise<ClusterChange | undefined> {
   if (traitsOf(unfinished).keepsMembers !== true) return undefined
   return { ...(await knownOperation(unfinished))?.running, operation: unfinished.name }

@@ -17,13 +17,16 @@ import { knownOperation } from './registry.ts'
 
 /** The parts of the controller that an operation needs in any of its stages, or after them. */
 export interface Needs {
-  /** The members after the last stage. The controller must be able to issue their certificates, and have the binaries that the stages push. */
+  /**
+   * The cluster after the last stage. The controller must be able to issue the certificates of its members, and must
+   * have the binaries that the stages push.
+   */
   leadsTo?: Cluster | undefined
   /** The operation writes to `pki/` even if no certificate is due. */
   pki?: boolean
   /** The operation issues certificates for clients, and writes them to `pki/CLUSTER/clients`. */
   clientFiles?: boolean
-  /** The operation installs the secrets of features. Repairs leave this out: then a secret that cannot be read is only a warning. */
+  /** The operation installs the secrets of features. Repairs omit this, so an unreadable secret is only a warning. */
   secrets?: boolean
 }
 
@@ -59,8 +62,8 @@ export async function checkController(
 }
 
 /**
- * Returns true if certificates are due, and gets those of a signer. Throws if the CA or the clocks allow no valid certificate. A repair does
- * not wait for those of clients.
+ * Returns true if certificates are due, and gets those of a signer. Throws if the CA or the clocks allow no valid
+ * certificate. A repair does not wait for those of clients.
  */
 async function prepareDue(
   { state, emit }: Session,

@@ -13,14 +13,17 @@ type Confirmed = Partial<Pick<OperationRecord, 'args' | 'finish' | 'claimed'>>
 
 export type Verdict = Confirmed | Unconfirmed
 
-/** Compares the command line with a record that only hosts have. Valid values can do harm too, so the user must have typed them. */
+/**
+ * Compares the command line with an operation record that only hosts have. Even valid values can do harm, so the user
+ * must have typed them.
+ */
 export type ConfirmClaim = (claim: OperationRecord, observed: ObservedState) => Verdict | Promise<Verdict>
 
 export function confirmedIf(isRepeated: boolean, rebuilt: Confirmed = {}): Verdict {
   return isRepeated ? rebuilt : { lacks: [] }
 }
 
-/** Returns the record that the controller may keep as its own, or refuses. The operations that it suspends remain claims. */
+/** Returns the record that the controller may keep as its own, or refuses. Suspended operations remain claims. */
 export function ownRecord(claim: OperationRecord, verdict: Verdict, observed: ObservedState): OperationRecord {
   const { claimed: _, ...record } = claim
   if (!('lacks' in verdict)) return { ...record, finish: finishCommand(claim), ...verdict }

@@ -14,7 +14,7 @@ export interface PauseOptions {
   pause?: boolean
 }
 
-/** Creates the record of a new operation. `suspended`: the unfinished operation that is paused until the new one has ended. */
+/** Creates the record of a new operation. The unfinished operation `suspended` is paused until the new one ends. */
 export function beginOperation(
   operation: Pick<OperationRecord, 'name' | 'args' | 'finish'>,
   suspended?: OperationRecord,

@@ -10,7 +10,10 @@ import type { ClusterChange } from '../stages/cluster-change.ts'
 export interface RecordedOperation {
   /** Returns the stages of the operation, or undefined if the record is incomplete. */
   stages(record: OperationRecord): Promise<KnownOperation | undefined>
-  /** Returns what the operation has changed, apart from files that no member uses yet. Without this function, it cannot be cancelled. */
+  /**
+   * Returns what the operation has changed, apart from files that no member uses yet. An operation without this
+   * function cannot be cancelled.
+   */
   progress?(cluster: Cluster, record: OperationRecord, observed: ObservedState): Progress
   /** Describes members that differ between the record and the inventory. Left out if they cannot differ. */
   differences?(cluster: Cluster, record: OperationRecord, observed: ObservedState): string[]
@@ -22,8 +25,8 @@ export interface KnownOperation {
 }
 
 /**
- * The changes that an unfinished operation has made on the hosts and in etcd. With `nothing`, it can be cancelled. With `changed`, `next`
- * has the commands that finish it or roll it back. With `unknown`, too few hosts were reachable.
+ * The changes that an unfinished operation has made on the hosts and in etcd. With `nothing`, it can be cancelled. With
+ * `changed`, `next` has the commands that finish it or roll it back. With `unknown`, too few hosts were reachable.
  */
 export type Progress = { kind: 'nothing' } | { kind: 'changed' | 'unknown'; why: string; next: string[] }
 

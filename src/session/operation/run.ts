@@ -31,7 +31,7 @@ import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'
 
 export interface OperationOptions extends ChangeOptions, PauseOptions, AbortOptions, SnapshotFlags {}
 
-/** A command with several stages that can be resumed after an interruption. `runOperation` calls its functions in this order. */
+/** A command with stages that can resume after an interruption. `runOperation` calls these functions in order. */
 export interface Operation {
   /** As in `operations` of its feature. */
   name: string
@@ -43,7 +43,10 @@ export interface Operation {
   cancellation?: Cancellation
   /** Reads the hosts, for `decide`. */
   observe(): Promise<ObservedState>
-  /** Returns the part of another unfinished operation that is suspended until this one has ended. By default, the run is refused. */
+  /**
+   * Returns the part of another unfinished operation that is suspended until this one has ended. Without this function,
+   * another unfinished operation makes the run refuse.
+   */
   suspend?(other: OperationRecord, observed: ObservedState): OperationRecord | 'nothing' | 'in the way'
   /** Plans the run. Returns undefined if there is nothing to do, after it has printed the reason. */
   decide(found: BeforeRun): Promise<Plan | undefined>
@@ -75,7 +78,7 @@ export interface Plan {
   editInventory?(keep: (more?: OperationRecord['args']) => Promise<void>): Promise<EditedInventory>
   /** Changes the hosts, with the edited inventory in the session. By default, runs the stages from the registry. */
   run?(session: Session, about: RunAbout): Promise<Outcome<ObservedState>>
-  /** Runs before `--continue` or `--no-pause` passes a pause of those stages. Returns false if the operation must stay paused. */
+  /** Runs before `--continue` or `--no-pause` passes a pause. Returns false if the operation must stay paused. */
   mayPass?(session: Session): Promise<boolean>
   report(session: Session, outcome: Outcome<ObservedState>, about: RunAbout): Promise<void>
 }
@@ -89,8 +92,9 @@ export interface EditedInventory {
 export type RunAbout = { intent: Intent } & Pick<Running, 'pauses' | 'may'>
 
 /**
- * Runs or resumes an operation. The record is written before the inventory, and the inventory before any host is changed. So after an
- * interruption, the record always exists, with the command that finishes the operation and the values that the edit has replaced.
+ * Runs or resumes an operation. The record is written before the inventory, and the inventory before any host is
+ * changed. So after an interruption, the record always exists, with the command that finishes the operation and the
+ * values that the edit has replaced.
  */
 export async function runOperation(
   session: Session,
@@ -111,7 +115,8 @@ export async function runOperation(
   await checkController(session, plan.record, observed, plan.needs)
   const answers = await plan.ask?.()
 
-  // The controller that has begun the operation has saved the snapshot. A host must not be able to suppress it with a claim.
+  // The controller that has begun the operation has saved the snapshot. A host must not be able to suppress it with a
+  // claim.
   const { own, wasClaimed } = found
   const isNew =
     own === undefined || (wasClaimed && (await progressOf(session.cluster, own, observed)).kind === 'nothing')
@@ -197,7 +202,8 @@ async function findRecords(
 }
 
 /**
- * Refuses to resume an operation if its record and the inventory have different members or addresses, as after an edit of the inventory.
+ * Refuses to resume an operation if its record and the inventory have different members or addresses, as after an edit
+ * of the inventory.
  */
 export async function checkRecord(
   cluster: Cluster,

@@ -53,7 +53,7 @@ export async function snapshotBeforeChange(before: BeforeChange, { useBackup }: 
   emit({ type: 'note', message: `snapshot saved: ${file}` })
 }
 
-/** Secures the present data without a download. Returns the name of the backup, or undefined if a host keeps a plain snapshot. */
+/** Backs up the data without a download. Returns the backup's name, or undefined if a host keeps a plain snapshot. */
 export async function backUpOnHosts(before: BeforeChange, observed: ObservedState): Promise<string | undefined> {
   const { cluster } = before.of
   const { insteadOfSnapshot } = features().find((feature) => feature.insteadOfSnapshot !== undefined) ?? {}

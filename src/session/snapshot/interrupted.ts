@@ -18,7 +18,10 @@ export function partName(clusterId: string, token: string, node: string): string
   return `snapshot-${clusterId}-${token}-${node}`
 }
 
-/** Finds an interrupted download of this cluster beside `file`, whose snapshot is still on its host. Removes the parts of others. */
+/**
+ * Finds an interrupted download of this cluster beside `file`, if its snapshot is still on the host. Removes the
+ * partial files of the cluster's other downloads.
+ */
 export async function interruptedDownload(
   { cluster, connections, signal }: ObserveContext,
   clusterId: string,

@@ -9,7 +9,10 @@ import type { BeforeChange } from './before-change.ts'
 import { saveTimeoutMs } from './save-script.ts'
 import { healthiest } from './take.ts'
 
-/** Saves a verified snapshot on a host that stays in the cluster, for clusters without backups. It is never deleted automatically. */
+/**
+ * Saves a verified snapshot on a host that stays in the cluster, for clusters without backups. The snapshot is never
+ * deleted automatically.
+ */
 export async function keepOnHost(
   { of: session, without, leaving }: BeforeChange,
   observed: ObservedState,

@@ -26,7 +26,7 @@ export interface SnapshotOptions {
   resumes?: true
 }
 
-/** Saves a snapshot from the healthiest member into a new local file. The file is created only after the snapshot was verified. */
+/** Saves a snapshot from the healthiest member. The new local file appears only after the snapshot is verified. */
 export async function takeSnapshot(
   context: ObserveContext,
   file: string,
@@ -74,8 +74,9 @@ interface Choice {
 }
 
 /**
- * Returns the healthy voter with the most recent data. Uses the leader only if no other voter is healthy. Without quorum, none is healthy, but
- * each that answers still gives a snapshot: it may be the only way to a new cluster with this data.
+ * Returns the healthy voter with the most recent data. Uses the leader only if no other voter is healthy. Without
+ * quorum, none is healthy, but each that answers still gives a snapshot: it may be the only way to a new cluster with
+ * this data.
  */
 export function healthiest(cluster: Cluster, observed: ObservedState): Choice {
   const voters = cluster.nodes

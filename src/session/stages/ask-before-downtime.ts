@@ -9,8 +9,9 @@ import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
 
 /**
- * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a member is not healthy, the
- * changes before that restart may repair it, so the engine asks only right before the restart.
+ * In a cluster that can spare no member, asks about the downtime of a later restart before the first change. If a
+ * member is not healthy, the changes before that restart may repair it, so the engine asks only right before the
+ * restart.
  */
 export function askingBeforeDowntime(
   provider: ClusterProvider,
@@ -39,7 +40,10 @@ export function askingBeforeDowntime(
   return { ...provider, guard, prepare }
 }
 
-/** Predicts the waves until the first one that stops a member. A stage with a target has another desired state, which is not known yet. */
+/**
+ * Predicts the waves up to the first one that stops a member. The prediction ends at a stage with a target, because the
+ * desired state of that stage is not known yet.
+ */
 function firstRefusal(
   guard: ClusterProvider['guard'],
   stages: readonly EtcdStage[],

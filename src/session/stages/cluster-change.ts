@@ -13,13 +13,19 @@ import type { DesiredLogin } from '../login/desired-login.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {
-  /** `form`: may also bootstrap a new cluster. `change`: changes an existing cluster only. `restart`: writes no files. */
+  /**
+   * With `form`, the run may also bootstrap a new cluster. With `change`, it only changes an existing cluster. With
+   * `restart`, it writes no files.
+   */
   may?: 'form' | 'change' | 'restart'
   /** There is always something to change, so that the hosts are locked at once instead of being read first. */
   isCertain?: true
   /** Only warns about hosts that cannot be reached, and changes the others. */
   withoutUnreachable?: true
-  /** The inputs that the steps use, so that no other one can stop the run. By default all, and none if the run writes no files. */
+  /**
+   * The inputs that the steps use, so that an unused input cannot stop the run. The default is all inputs, or none if
+   * the run writes no files.
+   */
   uses?: { binaries: boolean; secretsOf: readonly FeatureFiles[] }
   /** Names of the unfinished operations that this run resumes or suspends; any other one refuses the run. */
   operation?: string | readonly string[]

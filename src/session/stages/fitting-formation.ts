@@ -15,8 +15,9 @@ import type { ProviderOptions } from './cluster-change.ts'
 import { isNarrowedUp } from './cluster-problems.ts'
 
 /**
- * Decides whether the hosts have a cluster or must bootstrap one. Throws if `pki/`, the hosts or the members do not fit the inventory: the
- * engine asks before every wave, so no certificate is issued for a member or an address that etcd does not know.
+ * Decides whether the hosts have a cluster or must bootstrap one. Throws if `pki/`, the hosts or the members do not fit
+ * the inventory: the engine asks before every wave, so no certificate is issued for a member or an address that etcd
+ * does not know.
  */
 export async function fittingFormation(
   change: ProviderOptions,
@@ -38,8 +39,8 @@ export async function fittingFormation(
 }
 
 /**
- * With `--on`, only the members that are changed must match the inventory. All must run the release that it names, as files are written for
- * that release.
+ * With `--on`, only the members that are changed must match the inventory. All must run the release that it names, as
+ * files are written for that release.
  */
 function ofTargets(
   problems: Problem[],

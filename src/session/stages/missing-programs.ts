@@ -7,7 +7,7 @@ import type { FilePut } from '../../host/host.ts'
 import { architectureOf } from '../../observe/parse/host.ts'
 import type { Session } from '../session.ts'
 
-/** The binaries to upload into `folder` for a throwaway etcd, if the host has none or another release than the inventory. */
+/** Returns the binaries to upload into `folder` for a throwaway etcd, if the host lacks the inventory's release. */
 export async function missingPrograms(
   { cluster, connections, signal, emit }: Session,
   host: string,

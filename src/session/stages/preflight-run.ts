@@ -7,8 +7,8 @@ import { noInputs } from './step-inputs.ts'
 import { contextOf, type Session } from '../session.ts'
 
 /**
- * Makes the checks of a run before the command writes anything, such as a snapshot or an edit of the inventory. Reads the hosts itself if
- * `observed` is missing. `checkController` checks the binaries and secrets.
+ * Makes the checks of a run before the command writes anything, such as a snapshot or an edit of the inventory. Reads
+ * the hosts itself if `observed` is missing. `checkController` checks the binaries and secrets.
  */
 export async function refuseEarly(
   session: Session,

@@ -57,8 +57,8 @@ export async function warnOfUnfinished({ state, connections, emit }: Session): P
 }
 
 /**
- * Records the members after each change, for later commands that look for the members of an ended cluster. An error does not fail the
- * command, as the next change records them again.
+ * Records the members after each change, for later commands that look for the members of an ended cluster. An error
+ * does not fail the command, as the next change records them again.
  */
 async function recordMembers(
   { cluster, state }: Session,

@@ -36,8 +36,8 @@ export async function readSecrets(
 }
 
 /**
- * Leaves out the features whose secrets cannot be read, with a warning, if they are optional or a member is down: a missing secret must not
- * keep members down. The hosts keep the secrets that they have.
+ * Leaves out the features whose secrets cannot be read, with a warning, if they are optional or a member is down: a
+ * missing secret must not keep members down. The hosts keep the secrets that they have.
  */
 export async function withReadableSecrets(
   session: Session,

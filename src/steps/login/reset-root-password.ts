@@ -10,7 +10,7 @@ import type { ThrowawayRoot } from '../../pki/throwaway-root.ts'
 import { hostChange } from '../host-change.ts'
 import { memberState } from '../scripts/startup-failure.ts'
 
-/** A snapshot has the password that root had at its time, which may be forgotten. Sets the present one after a restore. */
+/** Sets root's current password after a restore, as the snapshot has an earlier one, which may be forgotten. */
 export const resetRootPassword: EtcdStep = {
   name: 'password of root',
   barrier: true,

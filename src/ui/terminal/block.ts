@@ -55,7 +55,7 @@ export function isEmpty({ stage, lines, remarks }: Block): boolean {
   return stage === undefined && lines.length === 0 && remarks.length === 0
 }
 
-/** Moves the remarks and the finished steps into a block of their own. The steps of a stage stay, as they need its heading. */
+/** Moves the remarks and finished steps into a new block. The steps of a stage stay, as they need its heading. */
 export function takeFinished(block: Block): Block {
   const lines = block.stage === undefined ? block.lines.filter(({ outcome }) => outcome !== 'running') : []
   block.lines = block.lines.filter((line) => !lines.includes(line))

@@ -8,8 +8,8 @@ export interface Live {
 }
 
 /**
- * Shows the lines of `draw()` and redraws them regularly in the same place. Meanwhile, listr2 controls the cursor, the redrawing, and all
- * other output to the two streams.
+ * Shows the lines of `draw()` and redraws them regularly in the same place. Meanwhile, listr2 controls the cursor, the
+ * redrawing, and all other output to the two streams.
  */
 export function startLive(stream: NodeJS.WriteStream, other: NodeJS.WriteStream, draw: () => string[]): Live {
   let drawn: string[] = []
@@ -56,8 +56,8 @@ export function startLive(stream: NodeJS.WriteStream, other: NodeJS.WriteStream,
 }
 
 /**
- * A terminal that became narrower has wrapped our lines, and the next redraw would start at the wrong row. So clear all lines, and move the
- * cursor to the row where that redraw expects it.
+ * A terminal that became narrower has wrapped our lines, and the next redraw would start at the wrong row. So clear all
+ * lines, and move the cursor to the row where that redraw expects it.
  */
 function roomAfterReflow(lines: readonly string[], columns: number): string {
   const rows = lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(widthOf(line) / columns)), 0)

@@ -70,8 +70,8 @@ export function mark(outcome: Block['outcome'] | Row['outcome'], draw: Draw): Pi
 const leastLabel = 20
 
 /**
- * Fits a line into `width`: `right` is at the right edge, and the pieces before it are cut at the end if necessary. If too little of them
- * would remain, omits `right`.
+ * Fits a line into `width`: `right` is at the right edge, and the pieces before it are cut at the end if necessary. If
+ * too little of them would remain, omits `right`.
  */
 function fitRow(pieces: readonly Piece[], right: Piece | undefined, width: number, colors: Colors): string {
   const rightWidth = right === undefined ? 0 : widthOf(right.text)

@@ -3,7 +3,7 @@ import { phraseOf } from '../phrases.ts'
 import { sinceOf } from '../time-left.ts'
 import type { Block, Line, Row } from './block.ts'
 
-/** Updates the block after an event. Ignores events that the live view does not show: locks, operation records and commands. */
+/** Ignores the events that the live view does not show: locks, operation records and commands. */
 export function updateBlock(block: Block, event: RunEvent, nowMs: number): void {
   switch (event.type) {
     case 'stage-end':

@@ -96,7 +96,7 @@ function fitHeight(lines: string[], height: number, draw: Draw): string[] {
   return [...kept.slice(0, 1), ...note, ...kept.slice(1)].slice(0, Math.max(1, height))
 }
 
-/** Wraps remarks instead of cutting them, because the user must read them completely. Only the live view wraps their advice too. */
+/** Wraps remarks instead of cutting them, as the user must read them in full. Only the live view wraps advice too. */
 function remarkRows(remark: Remark, indent: number, draw: Draw): string[] {
   const signs: Record<Remark['kind'], Piece> = {
     warning: { text: '⚠', style: 'yellow' },
@@ -143,7 +143,7 @@ function rightOf(each: Line | Row, draw: Draw): Piece | undefined {
 
 type Moving = Required<Omit<Progress, 'state'>>
 
-/** Shows the remaining time, then `finishing` while the host unpacks and checks the files, because that time is unknown. */
+/** Shows the remaining time, then `finishing` for the unknown time in which the host unpacks and checks the files. */
 function stillToGo(at: Moving, nowMs: number): string {
   const left = msLeft(at, nowMs)
   if (left !== undefined) return `${amountText(at.done, at.total)}, ${secondsText(left)} left`

@@ -8,7 +8,7 @@ import { holdPackages, renewApiserverClient } from './offers.ts'
 import { issuerOf, peerIssuerOf } from '../../../observe/found/admission.ts'
 import { caKeyOf } from '../../../observe/found/access.ts'
 
-/** After a conversion: what could still destroy the cluster, what its clients need, and where copies of the CA's key are. */
+/** Reports what could still destroy a converted cluster, what its clients need, and where the CA's key has copies. */
 export async function reportAftermath(
   session: Session,
   etcds: ReadonlyMap<NodeName, FoundEtcd>,

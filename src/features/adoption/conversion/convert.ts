@@ -40,7 +40,7 @@ export interface ConvertOptions extends OperationOptions, ConsentOptions, CaOpti
 
 const operationName = 'adopt'
 
-/** Converts the members of the inventory that another tool has set up. An interrupted conversion resumes with the same command. */
+/** Converts the inventory's members that another tool has set up. The same command resumes after an interruption. */
 export function convert(options: ConvertOptions): Promise<ExitCode> {
   return withSession({ command: 'adopt --convert' }, options, async (session) => {
     refuseHalfGiven(options)
@@ -215,7 +215,7 @@ function checkName({ cluster }: Session, observed: ObservedState): Problem[] {
   )
 }
 
-/** While a member is missing, the others must not be stopped. A conversion that is resumed may have stopped one itself. */
+/** No member may be stopped while another is down. However, a resumed conversion may have stopped one itself. */
 async function checkHealth(session: Session, observed: ObservedState, isResumed: boolean): Promise<Problem[]> {
   const { cluster } = session
   // Only converted members can reclaim space, so a full quota must not prevent the conversion.

@@ -39,7 +39,10 @@ export function refuseOtherCas(given: readonly KeyPair[], found: readonly FoundC
   throw refusedError({ message: `the key does not belong to ${subjects}, the CA of the members` })
 }
 
-/** If the key of a found CA is lost, the converted members trust the inventory's signer too, and one that etcd cannot read would stop them. */
+/**
+ * If the key of a found CA is lost, the converted members also trust the CA of the inventory's signer. That CA is then
+ * checked too, because a CA that etcd cannot read would stop the members.
+ */
 export function checkFoundCas({ pki: { signer } }: Cluster, found: readonly FoundCa[]): Problem[] {
   const flaws = found.flatMap(({ certificate }) => chainProblems([certificate], []))
   const joins = signer !== undefined && found.some(({ at, given }) => (at ?? given) === undefined)

@@ -20,8 +20,8 @@ import type { Session } from '../../../session/session.ts'
 import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
 
 /**
- * Creates `pki/` with the certificates and keys that the members use now, so that a conversion changes none of them. Without TLS, it only records
- * the cluster. `given`: the CAs with their keys, if the user has them.
+ * Creates `pki/` with the certificates and keys that the members use now, so that a conversion changes none of them.
+ * Without TLS, it only records the cluster. `given`: the CAs with their keys, if the user has them.
  */
 export async function importCertificates(
   session: Session,

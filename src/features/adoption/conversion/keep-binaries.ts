@@ -12,8 +12,8 @@ import type { Session } from '../../../session/session.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 
 /**
- * If the release of the members cannot be downloaded, copies their programs on the hosts, and sets this source in the inventory. Returns the
- * session with it.
+ * If the release of the members cannot be downloaded, copies their programs on the hosts, and sets this source in the
+ * inventory. Returns the session with it.
  */
 export async function keepBinaries(
   session: Session,

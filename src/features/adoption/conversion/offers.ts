@@ -8,7 +8,7 @@ import type { ObservedState } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import type { Session } from '../../../session/session.ts'
 
-/** Keeps apt from removing the packages of the previous etcd, whose purge deletes data. Returns false if the user refuses. */
+/** Keeps apt from removing the previous etcd's packages, as a purge deletes data. Returns false if the user refuses. */
 export async function holdPackages(session: Session, packages: readonly string[]): Promise<boolean> {
   const question = `Put the package ${packages.join(', ')} on hold, so that apt does not remove it by mistake?`
   if (packages.length === 0 || !(await agrees(session, question))) return false
@@ -17,8 +17,8 @@ export async function holdPackages(session: Session, packages: readonly string[]
 }
 
 /**
- * kubeadm renews the client certificate of kube-apiserver only for an etcd of its own. Issues a new one and installs it on the hosts that have
- * it. kube-apiserver reads it at its next connection.
+ * kubeadm renews the client certificate of kube-apiserver only for an etcd of its own. Issues a new one and installs it
+ * on the hosts that have it. kube-apiserver reads it at its next connection.
  */
 export async function renewApiserverClient(
   session: Session,

@@ -12,7 +12,7 @@ export interface OutsideDifference {
   text: string
 }
 
-/** Tells outside-view.sh what to compare. The file stays on the host, so that a resumed conversion compares the same. */
+/** Lists the checks for outside-view.sh. The file stays on the host, so a resumed conversion makes the same checks. */
 export function checksFile(cluster: Cluster, node: Node, found: FoundMember): DesiredFile {
   const { adoptedDir, adminDir } = layoutOf(cluster)
   const planned = {
@@ -103,7 +103,8 @@ function clientsOf(found: FoundMember): Client[] {
   const urls = dialled(foundUrls(found))
   const withoutCertificate = [...new Set(urls.map((url) => url.replace(/^https?:/, '')))].flatMap((place): Client[] => {
     const both = [`https:${place}`, `http:${place}`]
-    // With both schemes on one port, older releases answer over http only after some of their starts (etcd issue 15495).
+    // With both schemes on one port, older releases answer over http only after some of their starts (etcd issue
+    // 15495).
     return both.slice(0, both.every((url) => urls.includes(url)) ? 1 : 2).map((url) => [url, '', '', ''])
   })
   const url = urls.find((each) => each.startsWith('https:'))

@@ -9,8 +9,8 @@ import type { Session } from '../../../session/session.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 
 /**
- * The only member of a cluster may serve its clients with TLS and have an http URL for peers. Replaces that in etcd's member list, which the
- * inventory must match. No peer uses it.
+ * The only member of a cluster may serve its clients with TLS and have an http URL for peers. Replaces that in etcd's
+ * member list, which the inventory must match. No peer uses it.
  */
 export async function securePeerUrl({ cluster, connections, signal }: Session, observed: ObservedState): Promise<void> {
   const [node, ...others] = cluster.nodes

@@ -9,7 +9,7 @@ export interface ConsentOptions {
   allowAccessChanges?: true
 }
 
-/** Prints the differences, and asks if one of them changes who may connect, or where. `--yes` does not answer that question. */
+/** Prints the differences, and asks if any of them changes who may connect, or where. `--yes` is not consent. */
 export async function askForConsent(
   { ask, cluster, emit }: Pick<Session, 'ask' | 'cluster' | 'emit'>,
   differences: readonly Difference[],

@@ -5,7 +5,7 @@ import { accessOption, ignoredNow, type Difference } from './differences.ts'
 
 type Shown = Omit<Difference, 'access'> & { access?: string | boolean }
 
-/** A heading, and a table with a row for each difference. Members with the same difference share a row. `count`: all members. */
+/** Formats a heading and a table. Members with the same difference share a row. `count` counts all members. */
 export function differenceLines(differences: readonly Shown[], count: number): string[] {
   const ignored = [...new Set(differences.flatMap(({ now, subject }) => (now === ignoredNow ? [subject] : [])))]
   const last =

@@ -33,7 +33,7 @@ export interface Comparison {
 /** The option that gives consent to differences in access. */
 export const accessOption = '--allow-access-changes'
 
-/** Compares each running member with the one that its node describes. Every setting is kept, a difference or an obstacle. */
+/** Compares each running member with its node. Every setting is either kept, a difference or an obstacle. */
 export function compareMembers(
   cluster: Cluster,
   pairs: readonly { node: Node; member: ReadMember }[],
@@ -72,7 +72,10 @@ export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison
   return { differences: [...differences, ...dead.flatMap((node) => widerSockets(node, etcds))], obstacles }
 }
 
-/** A dead member cannot be compared. If only its DNS name is known, it will listen on all addresses, even if no running member does. */
+/**
+ * Reports the sockets of a dead member, whose settings cannot be compared. If only its DNS name is known, the member
+ * will listen on all addresses, even if no running member does.
+ */
 export function widerSockets(dead: Node, running: readonly FoundEtcd[]): Difference[] {
   return (['client', 'peer'] as const).flatMap((kind): Difference[] => {
     const others = running.flatMap(({ settings }) => socketsIn(settings[`listen-${kind}-urls`] ?? ''))

@@ -32,11 +32,17 @@ export interface Effect {
   text: string
   /** Equal for equal effects. */
   key: string
-  /** Which clients notice a change: those of a socket, or those that it admits or rejects. Absent if it does not concern access. */
+  /**
+   * Names the clients that notice a change: those that use a socket, or those that the member admits or rejects. The
+   * key is absent if the effect does not concern access.
+   */
   access?: 'sockets' | 'clients' | 'other'
 }
 
-/** What the settings of a member do, by subject. A flag that no other subject covers is a subject of its own, also an unknown one. */
+/**
+ * Returns the effects of a member's settings, by subject. A flag that no other subject covers is a subject of its own,
+ * even if the flag is unknown.
+ */
 export function effectsOf(member: Running): ReadonlyMap<string, Effect> {
   const { settings, version, account, limits } = member
   const names = Object.keys(settings).filter((name) => !isCovered(name, version))

@@ -44,7 +44,7 @@ export function runningNow(member: ReadMember): Running {
   }
 }
 
-/** Reads the settings from the environment that the conversion will write, so that no mistake of the translation can hide. */
+/** Reads the settings from the environment that the conversion will write, so that mistakes in converting them show. */
 export function runningLater(all: Cluster, node: Node, now: ReadMember, pki: FuturePki): Running {
   const cluster = clusterOn(all, node)
   const { version, service } = cluster

@@ -7,7 +7,7 @@ import { authOptionsOf } from '../../auth/api.ts'
 import type { Survey } from '../survey/survey.ts'
 import { besideInventory, standIn } from './binaries-option.ts'
 
-/** Converts the value of `--root-password` to the key `auth` of the inventory `file`. Throws if the password is not at hand. */
+/** Converts `--root-password` to the key `auth` of the inventory `file`. Throws if the password cannot be read. */
 export async function rootOf(text: string | undefined, file: string, reveal: RevealSecret): Promise<Raw | undefined> {
   if (text === undefined) return undefined
   const named = secretIn(text)

@@ -21,7 +21,10 @@ export function withBinaries(raw: Raw, binaries: unknown): Raw {
   return { ...raw, ...(bin !== undefined && { paths: { ...(raw['paths'] as Raw), bin } }), binaries }
 }
 
-/** An inventory for checks before the cluster is known. Like the real one, it leaves the name `etcdctl` to the host's own program. */
+/**
+ * This inventory serves for checks before the cluster is known. Like the real inventory, it leaves the name `etcdctl`
+ * to the host's own program.
+ */
 export const standIn = {
   cluster: 'found',
   version: '3.6.17',

@@ -12,7 +12,7 @@ interface Future {
   account: string
 }
 
-/** The `settings` of a member. Those of a finished start and those that other keys of the inventory set are left out. */
+/** Returns a member's `settings`, except those that only a past start needed or that other inventory keys set. */
 export function keptSettings(etcd: FoundEtcd, future: Future): Record<string, unknown> {
   const found = Object.entries(etcd.settings).flatMap(([name, value]): [string, unknown][] => {
     const flag = flagIn(name, future.version)

@@ -3,8 +3,8 @@ import { isAddress } from '../../../inventory/address.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 /**
- * Gives a member that could not be read the settings of one that was, with its own name and addresses. Its replacement then runs like the
- * others. URLs with an address that only the other host has are left out.
+ * Gives a member that could not be read the settings of one that was, with its own name and addresses. Its replacement
+ * then runs like the others. URLs with an address that only the other host has are left out.
  */
 export function likeTheOthers(member: SurveyedMember, all: readonly SurveyedMember[]): SurveyedMember {
   const model = all.find(({ etcd }) => etcd !== undefined)

@@ -9,7 +9,7 @@ export interface ServiceOf {
   dropIn?: string[]
 }
 
-/** The `service` of the inventory: a unit with a name of its own, and the account and limits that all members have now. */
+/** Builds the inventory's `service`: a unit with its own name, and the account and limits that all members share. */
 export function serviceOf(cluster: string, etcds: readonly FoundEtcd[]): ServiceOf {
   const name = unitFor(cluster, etcds)
   const [user = name, group = name] = keptAccount(etcds)
@@ -34,7 +34,10 @@ export function isNetworkFilter(line: string): boolean {
   return /^(IP|RestrictNetwork)/.test(line)
 }
 
-/** Roles set the owner of the data at each run, so another account would lose it. A container's account means nothing on its host. */
+/**
+ * Keeps the members' account if possible: Ansible roles reset the owner of the data at each run, so another account
+ * would lose access. A container's account is not kept, as it means nothing on the host.
+ */
 function keptAccount(etcds: readonly FoundEtcd[]): string[] {
   const [account = '', ...others] = new Set(etcds.map((etcd) => etcd.account))
   const parts = account.split(':')

@@ -7,8 +7,9 @@ import type { Raw } from '../../../session/inventory/answers.ts'
 export const oldestRelease = '3.3.27'
 
 /**
- * Removes each found value that the rules of the inventory refuse, so that `status` and `snapshot save` work in any case. The comparison with
- * the running members then reports what is missing. Only values that the user has given can stay wrong.
+ * Removes each found value that the rules of the inventory refuse, so that `status` and `snapshot save` work in any
+ * case. The comparison with the running members then reports what is missing. Only values that the user has given can
+ * stay wrong.
  */
 export function validInventory(found: Raw, file: string): { raw: Raw; examined: Examined } {
   const raw = structuredClone(found)

@@ -4,7 +4,7 @@ import type { Obstacle } from './obstacles.ts'
 
 type Fix = Omit<Obstacle, 'member'>
 
-/** etcd-deploy manages members without TLS, and members with one CA for clients and the same or another one for peers. */
+/** etcd-deploy supports members without TLS, or with one CA for clients and the same or another CA for peers. */
 export function tlsObstacles(etcd: FoundEtcd, isAlone: boolean): Fix[] {
   const { settings } = etcd
   const clients = (settings['listen-client-urls'] ?? 'http:').includes('https:')

@@ -15,7 +15,10 @@ import { versionOf } from '../survey/survey.ts'
 
 type Unkept = Omit<Obstacle, 'member'>
 
-/** The differences to which a user cannot simply consent, because the member would lose its data, its peers or an unknown protection. */
+/**
+ * Returns the differences that a user cannot simply accept, because the member would lose its data, its peers or a
+ * protection that etcd-deploy does not know.
+ */
 export function unkeptSettings(cluster: Cluster, node: Node, member: ReadMember): Obstacle[] {
   const all = [release, directories, peerAddress, values, files, outgoingCertificate, unknownIssuer, tokenKeys].flatMap(
     (find) => find(member, cluster, node),
@@ -121,7 +124,10 @@ export function unknownIssuer({ etcd }: ReadMember, { tls }: Cluster): Unkept[] 
   ]
 }
 
-/** The unit has another working directory, and hides some directories of the host. Another account cannot read a private key. */
+/**
+ * Finds token keys that the converted member could not read. The new unit has another working directory and hides some
+ * directories of the host, and a new account cannot read the private key.
+ */
 function tokenKeys({ etcd }: ReadMember, { service }: Cluster, { settings }: Node): Unkept[] {
   const keys = [...(settings['auth-token'] ?? '').matchAll(/(?:pub|priv)-key=([^,]+)/g)].map(([, file = '']) => file)
   const isHidden = (file: string): boolean => {

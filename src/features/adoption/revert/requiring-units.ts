@@ -6,7 +6,7 @@ import { runScript } from '../../../engine/run-script.ts'
 import type { NodeName } from '../../../inventory/model.ts'
 import type { Session } from '../../../session/session.ts'
 
-/** A return stops and deletes our unit, so a unit that was changed to require it would stop and could not start again. */
+/** `adopt --revert` stops and deletes our unit, so any unit that requires it would stop and could not start again. */
 export async function requiringUnits(session: Session, names: Iterable<NodeName>): Promise<DeployError[]> {
   const found = await Promise.all([...names].map((name) => requiringUnitsOn(session, name)))
   return found.flat()

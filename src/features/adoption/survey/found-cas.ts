@@ -15,7 +15,7 @@ export interface FoundCa extends Pick<Authority, 'kinds'> {
   at: { name: NodeName; key: string } | undefined
 }
 
-/** The CA that has signed the certificates of the members, and then that of their peer certificates if it is another one. */
+/** Returns the CA of the members' certificates, followed by the CA of their peer certificates if that differs. */
 export function foundCas(etcds: ReadonlyMap<NodeName, FoundEtcd>, given: readonly KeyPair[] = []): FoundCa[] {
   const first = (of: (etcd: FoundEtcd) => Certificate | undefined): Certificate | undefined =>
     [...etcds.values()].flatMap((etcd) => of(etcd) ?? [])[0]

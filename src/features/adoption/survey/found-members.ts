@@ -18,7 +18,7 @@ export function pairsOf(cluster: Cluster, etcds: Etcds, observed: ObservedState)
   })
 }
 
-/** The obstacles of these members and of the cluster. The other nodes count too, for its size, its releases and its hosts. */
+/** Returns the obstacles of these members and of the cluster, whose size, releases and hosts include all nodes. */
 export function obstaclesOf(
   cluster: Cluster,
   etcds: Etcds,

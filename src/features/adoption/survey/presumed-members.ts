@@ -3,7 +3,10 @@ import type { FoundEtcd } from '../../../observe/found/etcd.ts'
 import { plainWord } from '../../../base/plain-word.ts'
 import { isPlainUrl } from '../../../etcd/urls.ts'
 
-/** Without quorum or credentials, no member tells the member list. This one comes from the settings and logs of the running processes. */
+/**
+ * Infers the member list from the settings and logs of the running processes, because no member reports it without
+ * quorum or credentials.
+ */
 export function presumedMembers(etcds: readonly FoundEtcd[]): MemberList {
   const running = etcds.map(entryOf)
   const missing = new Map(

@@ -19,7 +19,7 @@ import { isSignerOf } from '../../../pki/signer/issuing-ca.ts'
 import { requestedOf } from '../../../pki/signer/request.ts'
 import { signWithProgram } from '../../../pki/signer/sign-with-program.ts'
 
-/** With etcd's authentication on, a member answers only its users. True if no certificate on its host is one that may read. */
+/** Returns true if a member answers only authenticated users, and no certificate on its host is allowed to read. */
 export function asksForUser(observed: ObservedState): boolean {
   return reachedHosts(observed).some(([, { found, etcd }]) => found !== undefined && etcd?.login !== undefined)
 }
@@ -34,8 +34,9 @@ interface Lending {
 }
 
 /**
- * Issues a certificate for the user root with the key or the signer of the members' CA, and lends it to the hosts. So all checks can run before anything
- * is written there or in `pki/`. Returns the cluster that logs in with it, or undefined if the key is unknown.
+ * Issues a certificate for the user root with the key or the signer of the members' CA, and lends it to the hosts. So
+ * all checks can run before anything is written there or in `pki/`. Returns the cluster that logs in with it, or
+ * undefined if the key is unknown.
  */
 export async function lendRootCertificate(
   session: Session,

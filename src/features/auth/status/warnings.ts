@@ -43,7 +43,7 @@ function bypassWarnings({ observed }: StatusFacts): StatusWarning[] {
   })
 }
 
-/** A request to the JSON gateway without a token and without the header Accept has the login of the server certificate. */
+/** At the JSON gateway, a request with no token and no Accept header acts as the user of the server certificate. */
 function memberLoginWarnings({ cluster, observed }: StatusFacts, users: FoundAuth['users']): StatusWarning[] {
   if (!logsInByCertificate(cluster)) return []
   return reachedHosts(observed).flatMap(([host, on]) => {

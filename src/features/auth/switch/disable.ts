@@ -9,7 +9,10 @@ import { applyDifferences } from '../users/apply.ts'
 import { turnOff } from '../users/differences.ts'
 import { needMemberForAuth, readAuthOn } from '../users/read.ts'
 
-/** Clients may be locked out, so this needs only one healthy member: no password of a user, no other host, and no finished operation. */
+/**
+ * Clients may be locked out, so this command needs only one healthy member. It works without the passwords of users,
+ * without the other hosts, and during an unfinished operation.
+ */
 export function authDisable(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'auth disable' }, options, async (given) => {
     const { cluster, observed } = await observeMembers(given)

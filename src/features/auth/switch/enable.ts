@@ -35,8 +35,9 @@ import { clientsOf, undeclaredUsers, warnOfLockedOut } from './locked-out.ts'
 type EnableOptions = ChangeOptions & AfterRunOptions
 
 /**
- * Prepares the members and the users, and turns authentication on last, in one request. Each part is computed from the hosts and `pki/`, and
- * every state in between is one in which all other commands work. So this needs no operation record: the same command resumes it.
+ * Prepares the members and the users, and turns authentication on last, in one request. Each part is computed from the
+ * hosts and `pki/`, and every state in between is one in which all other commands work. So this needs no operation
+ * record: the same command resumes it.
  */
 export function authEnable(options: EnableOptions): Promise<ExitCode> {
   return withSession({ command: 'auth enable' }, options, async (whole) => {
@@ -74,7 +75,10 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
   })
 }
 
-/** No hash shows a password that was changed with etcdctl, but a login does. A typed password is left to `up`, which asks before it sets one. */
+/**
+ * Chooses the passwords to test by a login, because no hash shows that a password was changed with etcdctl. Typed
+ * passwords are left to `up`, which asks before it sets one.
+ */
 function toBeTried(auth: Auth, passwords: Passwords): Passwords {
   return new Map(
     [...passwords].map(([user, password]): [string, Password] => {

@@ -14,7 +14,10 @@ export interface Client {
   cn: string | undefined
 }
 
-/** Lists the clients in `pki/` and in the inventory. One with `deliver` gets the certificate of the inventory before the switch. */
+/**
+ * Lists the clients in `pki/` and in the inventory. For a client with `deliver`, the inventory counts, because that
+ * certificate is delivered before authentication is turned on.
+ */
 export function clientsOf({ tls, deliveries = [] }: Cluster, store: PkiStore | undefined): Client[] {
   if (tls.mode === 'off' || store === undefined) return []
   const declared = new Map(Object.entries(tls.clients))
@@ -46,7 +49,10 @@ export function declaredClients({ tls }: Cluster): Client[] {
   return all.filter(([name]) => name !== prometheusName).map(([name, { cn }]) => ({ name, cn: cn || undefined }))
 }
 
-/** Describes each client that etcd will or may refuse with authentication on. `others`: users in etcd that the inventory does not name. */
+/**
+ * Describes each client that etcd will or may refuse once authentication is on. `others` lists the users in etcd that
+ * the inventory does not name.
+ */
 export function lockedOut(
   cluster: Pick<Cluster, 'tls'>,
   auth: Auth,

@@ -9,5 +9,8 @@ export function tokenKinds(observed: ObservedState): { signed: string[]; simple:
   return kinds
 }
 
-/** A member with JWT puts no random prefix into the raft entry of a login. So the others make a token of the raft index alone. */
+/**
+ * A member that uses JWT puts no random prefix into the raft entry of a login. Members without JWT therefore build
+ * their token from the raft index alone.
+ */
 export const guessableTokens = 'accept tokens that a client can guess, for every login at a member with signed tokens'

@@ -6,7 +6,7 @@ import { withSession } from '../../../session/session.ts'
 import { openMembers, restartWithKey } from '../members.ts'
 import { managesTokens } from './token-key.ts'
 
-/** Replaces the key for login tokens. After an interruption, `up` finishes it, and the same command makes yet another key. */
+/** Replaces the key for login tokens. `up` finishes an interrupted run; repeating this command makes another key. */
 export function authRotateKey(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'auth rotate-key' }, options, async (whole) => {
     if (!managesTokens(whole.cluster))

@@ -16,8 +16,9 @@ import type { Preparing } from '../../../session/inside-etcd.ts'
 import { storedTokenKey } from '../stored.ts'
 
 /**
- * Returns the key with which all members sign the tokens of logins (JWT), and its settings. etcd's default tokens live in the memory of
- * each member, so a restart ends them. A new cluster gets a key at once, a running one only from `auth enable`.
+ * Returns the key with which all members sign the tokens of logins (JWT), and its settings. etcd's default tokens live
+ * in the memory of each member, so a restart ends them. A new cluster gets a key at once, a running one only from
+ * `auth enable`.
  */
 export async function tokenAdditions({
   cluster,
@@ -68,7 +69,7 @@ export async function makeTokenKey(
   return pem
 }
 
-/** etcd reads the key only when it starts. This variable shows with which one a member runs, and a change of it requires a restart. */
+/** etcd reads the key only at its start. This variable names the key in use, and changing it requires a restart. */
 const idVariable = 'DEPLOYED_TOKEN_KEY'
 
 function additionsOf(cluster: Cluster, pem: string): Additions {

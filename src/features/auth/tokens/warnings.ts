@@ -20,7 +20,10 @@ export function warnOfMixedTokens({ cluster, emit }: Session, observed: Observed
   })
 }
 
-/** etcd checks the revision of a JWT for keys, but not for administration. So a token with the role root outlives its password. */
+/**
+ * A token with the role root still works after the password has changed, because etcd checks the revision of a JWT only
+ * for access to keys, not for administration.
+ */
 export function warnOfOldTokens(
   { cluster, emit }: Session,
   { observed, found }: { observed: ObservedState; found: FoundAuth },

@@ -59,8 +59,8 @@ function wanted(found: FoundAuth, { auth, passwords, allowed, turnsOn }: Wishes)
 }
 
 /**
- * Takes the locks, reads the users and roles through one member, and applies the differences that `decide` returns for them. Throws unless
- * etcd shows the result afterwards.
+ * Takes the locks, reads the users and roles through one member, and applies the differences that `decide` returns for
+ * them. Throws unless etcd shows the result afterwards.
  */
 export async function applyDifferences(
   session: Session,

@@ -12,8 +12,8 @@ import { memberAccess } from '../../../observe/etcdctl-shell.ts'
 import type { Difference, PasswordChange } from './differences.ts'
 
 /**
- * Turns differences into changes that the host of one member sends to etcd. `isOn`: authentication is on before them. `onOtherPassword` is
- * called if a password that was only to be checked turns out to differ.
+ * Turns differences into changes that the host of one member sends to etcd. `isOn`: authentication is on before them.
+ * `onOtherPassword` is called if a password that was only to be checked turns out to differ.
  */
 export function changesOf(
   cluster: Cluster,
@@ -54,13 +54,17 @@ const request = shellFile(import.meta.url, './request.sh')
 const setPassword = shellFile(import.meta.url, './set-password.sh')
 const rootTakesNoPassword = 75
 
-/** The password travels as a file, because sudo may record a script. It lies in memory, beside the lock, until the script has read it. */
+/**
+ * Sends the password as a file, because sudo may record a script. The file is kept in memory, beside the lock, until
+ * the script has read it.
+ */
 function passwordScript(cluster: Cluster, { kind, user, secret, roles }: PasswordChange, isOn: boolean): Script {
   const change = isOn ? 'on' : 'off'
   const mode = kind === 'new-user' ? 'add' : change
   if (secret === undefined) return { text: setPassword, args: [mode, '', user, ...roles] }
   const path = `${layoutOf(cluster).lockDir}/new-password`
-  // The script contains the checksum of the file. Without the second line, that would be an unsalted hash of the password.
+  // The script contains the checksum of the file. Without the second line, that would be an unsalted hash of the
+  // password.
   const content = bytesContent(Buffer.from(`${secret.reveal()}\n${randomBytes(16).toString('hex')}\n`))
   const file = { path, content, mode: 0o600, owner: 'root', group: 'root' }
   return { text: setPassword, args: [mode, path, user, ...roles], files: [file] }

@@ -11,7 +11,10 @@ export interface Comparison {
   found: FoundAuth
   passwords: Passwords
   differences: Difference[]
-  /** The users whose passwords are missing, invalid or replaced. `isNeeded`: the inventory cannot be applied without it. */
+  /**
+   * The users whose passwords are missing, invalid or replaced. `isNeeded` is true if the inventory cannot be applied
+   * without the password.
+   */
   unusable: { user: string; error: DeployError; isNeeded: boolean }[]
 }
 

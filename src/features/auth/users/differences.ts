@@ -24,8 +24,8 @@ export interface PasswordChange {
 }
 
 /**
- * Compares etcd with the inventory. Each change makes all clients log in again, so nothing that is right is set again. Permissions are
- * granted before others are revoked, so a client loses no access that it is meant to keep.
+ * Compares etcd with the inventory. Each change makes all clients log in again, so nothing that is right is set again.
+ * Permissions are granted before others are revoked, so a client loses no access that it is meant to keep.
  */
 export function differencesOf(auth: Auth, found: FoundAuth, passwords: Passwords): Difference[] {
   const roles = Object.entries(auth.roles).map(([name, role]) =>
@@ -66,7 +66,8 @@ function ofRole(name: string, desired: readonly Permission[], stored: readonly P
     if (before === undefined) return change('grant', permission, 'missing')
     if (before.access === permission.access) return []
     const grant = change('grant', permission, `it may ${permissionText(before)}`)
-    // Of several permissions that begin at the same key, etcd updates only the first, and adds a second one for the others.
+    // Of several permissions that begin at the same key, etcd updates only the first, and adds a second one for the
+    // others.
     const isAlone = [...(stored ?? []), ...desired].filter(({ key }) => key.equals(permission.key)).length === 2
     return isAlone ? grant : [change('revoke', before, 'the inventory grants another access'), grant]
   })

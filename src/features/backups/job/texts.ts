@@ -28,7 +28,7 @@ const test = shellFile(import.meta.url, './test.sh')
 /** The last backup before a large drop of keys stays for so many days. */
 const holdDays = 14
 
-/** What the script needs to know about this host and the inventory. It is a shell file, in which every text is quoted. */
+/** Returns a shell file with the backup script's settings for this host and inventory. Every text in it is quoted. */
 export function backupSettings(cluster: HostCluster, node: Node): string {
   const { backup, name, nodes } = cluster
   if (backup === undefined) return ''

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { DeployError } from '../../../base/errors.ts'
 
-/** Gives `save` a temporary file, then writes it to stdout: a program that reads from there gets a verified snapshot, or nothing. */
+/** Lets `save` write a temporary file first, so that the reader of stdout gets a verified snapshot or nothing. */
 export async function toStdout<T>(save: (file: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'etcd-deploy-'))
   const file = join(folder, 'snapshot.db')

@@ -3,7 +3,7 @@ import type { BackupJson } from '../../past/api.ts'
 import { jobLayoutOf } from '../job/layout.ts'
 import type { StatusFacts } from '../../../session/status-section.ts'
 
-/** The newest verified backup of this cluster, the newest that `copyWith` has copied, and the newest test that restored one. */
+/** The cluster's newest verified backup, the newest that `copyWith` has copied, and the newest test restore of one. */
 export interface BackupsStatus {
   newest: BackupAge | null
   copied: BackupAge | null
@@ -26,7 +26,7 @@ export interface BackupAge {
   ageSeconds: number
 }
 
-/** Returns the newest backup, the newest that was copied and the newest that was restored in a test, and whether they are too old. */
+/** Returns the newest saved, copied and test-restored backups, and whether each of them is too old. */
 export function backupsStatus(facts: StatusFacts, backups: readonly BackupJson[]): BackupsStatus | null {
   const { cluster, clusterId, now } = facts
   const { backup } = cluster

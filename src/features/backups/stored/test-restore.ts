@@ -14,13 +14,16 @@ import { shellFile } from '../../../base/shell-file.ts'
 import { missingPrograms } from '../../../session/stages/missing-programs.ts'
 import type { Session } from '../../../session/session.ts'
 
-/** A file on the host, or one to upload. `local` is a copy of the file on the controller, which makes the test independent of its description. */
+/**
+ * The snapshot to test is a file on the host or a file to upload. `local` is a copy on the controller, with which the
+ * test does not depend on the backup's description.
+ */
 export type Tested = { host: string; path: string; local?: string } | { host: string; upload: FilePut['content'] }
 
 /** The host cannot run the test or compare the keys. The file may be good. */
 class CannotTest extends DeployError {}
 
-/** Restores a snapshot into a throwaway etcd on a host, and compares all keys and values. Returns the result in words. */
+/** Restores a snapshot into a throwaway etcd on a host, compares all keys and values, and describes the result. */
 export async function testRestore(session: Session, tested: Tested): Promise<string> {
   const { host } = tested
   const what = `test the restore on ${host}`
@@ -65,7 +68,7 @@ export async function testBeforeRestore(session: Session, tested: Tested): Promi
   }
 }
 
-/** Starts a throwaway etcd with the database of a stopped member, in the directory `work`, and hashes its keys and values. */
+/** Starts a throwaway etcd in the directory `work` on a stopped member's database, and hashes its keys and values. */
 export function hashDatabase(
   session: Session,
   { host, path, revision, work }: { host: string; path: string; revision: number; work: string },
@@ -124,7 +127,7 @@ async function reference(tested: Tested): Promise<Record<string, string>> {
   return { file_hash: String(hash), file_release: clusterVersion === null ? '' : minorSeries(clusterVersion) }
 }
 
-/** On a disk, because a snapshot can be larger than the memory, and not in /var/tmp, from which some hosts run no programs. */
+/** The test uses a disk, as a snapshot may not fit in memory. It avoids /var/tmp, where some hosts run no programs. */
 const folder = '/var/lib/etcd-deploy-test'
 
 function secret(name: string, text: string): FilePut {

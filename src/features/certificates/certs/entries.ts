@@ -2,7 +2,7 @@ import { kindsOf } from '../../../pki/authorities.ts'
 import type { PkiStore, StoredLeaf } from '../../../pki/store.ts'
 import { bundleKinds, type CertificateEntry, type ObservedCertificate, type Use } from './entry.ts'
 
-/** Lists every certificate of a cluster: of CAs, members and clients. With `issued`, the list has replaced certificates too. */
+/** Lists the certificates of all CAs, members and clients. With `issued`, it lists replaced certificates too. */
 export function certificateEntries(
   store: PkiStore,
   observed: readonly ObservedCertificate[] = [],
@@ -93,8 +93,8 @@ function leafEntries(
 }
 
 /**
- * Finds the current certificate of each name and kind. During a CA rotation, this is one of the CA that issues new certificates, or else
- * one of the other trusted CA.
+ * Finds the current certificate of each name and kind. During a CA rotation, this is one of the CA that issues new
+ * certificates, or else one of the other trusted CA.
  */
 function currentLeaves(store: PkiStore): StoredLeaf[] {
   const current = new Map<string, StoredLeaf>()

@@ -14,8 +14,9 @@ export interface ObservedCertificate {
 }
 
 /**
- * A CA is `issuing`, `trusted` by hosts without signing new certificates, or `imported` and not in use yet. The newest certificate of a
- * member or client is `current`. Replaced certificates and CAs are `former`. `unknown` ones are on hosts, but not in `pki/`.
+ * A CA is `issuing`, `trusted` by hosts without signing new certificates, or `imported` and not in use yet. The newest
+ * certificate of a member or client is `current`. Replaced certificates and CAs are `former`. `unknown` ones are on
+ * hosts, but not in `pki/`.
  */
 export type CertificateState = 'issuing' | 'trusted' | 'imported' | 'current' | 'former' | 'revoked' | 'unknown'
 

@@ -70,7 +70,7 @@ async function replaceIfAllowed({ ask, printNote }: LocalSession, path: string, 
   printNote(`${path}: certificate, key and the CA to trust`)
 }
 
-/** Returns a Kubernetes Secret of type `kubernetes.io/tls`. It also has `ca.crt`, which most charts and operators expect. */
+/** Returns a Kubernetes Secret of type `kubernetes.io/tls`, with the `ca.crt` that most charts and operators expect. */
 function secretYaml(name: string, files: readonly HandoutFile[]): Secret {
   const entries = files.map(({ name: file, content }) => {
     const text = content instanceof Secret ? content.reveal() : content

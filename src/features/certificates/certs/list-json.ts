@@ -12,7 +12,7 @@ export interface CertificatesJson {
   time: string
   /** The revision of `pki/`. */
   revision: number
-  /** The numbers of the CA that issues certificates, of all trusted CAs, and of the imported CA that is not in use yet. */
+  /** The numbers of the issuing CA, of all trusted CAs, and of the imported CA that is not in use yet. */
   ca: { issues: number; trusted: readonly number[]; imported: number | null }
   revocationList: { revoked: number; nextUpdate: string }
   certificates: ListedCertificate[]

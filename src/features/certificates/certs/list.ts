@@ -69,7 +69,7 @@ interface Shown {
   columns: number
 }
 
-/** In a pipe, each certificate is one line, for grep. The names come last, because a long list would widen every line. */
+/** In a pipe, each certificate is one line, for grep. The names come last, as a long list would widen every line. */
 const columns = [
   { title: 'certificate' },
   { title: 'state' },
@@ -114,7 +114,10 @@ function row(entry: CertificateEntry, due: boolean, { now, colors }: Shown): Cel
   ]
 }
 
-/** For a certificate of a member: whether it is on the disk, and whether it is served. For others: the number of hosts that have it. */
+/**
+ * For a member's certificate, the text shows whether it is on disk and whether it is served. For other certificates, it
+ * is the number of hosts that have them.
+ */
 function onHostsText({ use, seen }: CertificateEntry): string {
   if (use === 'server' || use === 'peer') return [...new Set(seen.map(({ where }) => where))].join(', ')
   const hosts = new Set(seen.map(({ host }) => host)).size

@@ -19,8 +19,8 @@ export interface SecretFlags {
 }
 
 /**
- * Reads a secret from a variable or a file, or asks for it: other users could read an argument. `twice` asks again, so that a new password
- * has no typing error.
+ * Reads a secret from a variable or a file, or asks for it: other users could read an argument. `twice` asks again, so
+ * that a new password has no typing error.
  */
 export async function secretOption(
   { ask, reveal }: Pick<LocalSession, 'ask' | 'reveal'>,

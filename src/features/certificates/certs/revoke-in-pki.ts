@@ -17,7 +17,10 @@ export interface RevocationPlan {
   warnings: string[]
 }
 
-/** `target` is a serial, or the name of a client or member. A name means all its certificates, and a client comes before a member. */
+/**
+ * `target` is a serial number, or the name of a client or member, which selects all its certificates. If a client and a
+ * member have the same name, the client is chosen.
+ */
 export function planRevocation(
   store: PkiStore,
   cluster: Pick<Cluster, 'nodes' | 'tls'>,
@@ -69,7 +72,7 @@ function bySerial(store: PkiStore, target: string): IssuedLeaf[] | string {
   )
 }
 
-/** Without the certificate of etcdctl on the hosts, etcd-deploy could not observe the members, nor install the revocation list. */
+/** etcd-deploy needs the certificate of the hosts' etcdctl to observe the members and install the revocation list. */
 function refuseOwn(store: PkiStore, leaves: readonly IssuedLeaf[]): void {
   const inUse = store.trusted.flatMap((ca) => store.leaf(ownClient, 'client', ca)?.serial ?? [])
   if (!leaves.some(({ serial }) => inUse.includes(serial))) return

@@ -68,7 +68,7 @@ export async function certsRevoke(target: string, options: RevokeOptions): Promi
   return code === exitCode.done && onHosts !== undefined ? onHosts() : code
 }
 
-/** Makes the checks of the run before the revocation. If no host answers, `pki/` gets it all the same, for the next `up`. */
+/** Runs the preflight before revoking. If no host answers, `pki/` still records the revocation for the next `up`. */
 async function checkedChange(session: Session): Promise<ClusterChange> {
   const observed = await observeHosts(session)
   const unfinished = await recordedOperation(session.state, observed)
@@ -78,7 +78,7 @@ async function checkedChange(session: Session): Promise<ClusterChange> {
   return change
 }
 
-/** Installs the revocation list of `pki/` on every host, then verifies that members reject the certificates `revoked`. */
+/** Installs the revocation list on every host, then verifies that the members reject the `revoked` certificates. */
 async function pushRevocationList(
   session: Session,
   options: CommonOptions,

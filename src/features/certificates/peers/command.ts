@@ -14,7 +14,7 @@ import { proveCertificates } from '../verify.ts'
 import { checkPeerIsolation, endsRevert, isPeerIsolationDue, preparePeerIsolation } from './isolate.ts'
 import { provePeerIsolation } from './verify.ts'
 
-/** Lets the peer port of a running cluster admit only members. It needs no operation record, because `pki/` has the stage. */
+/** Restricts a running cluster's peer port to members. `pki/` stores the stage, so no operation record is needed. */
 export function isolatePeers(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'tls isolate-peers' }, options, async (whole) => {
     const all = await observeHosts(whole)

@@ -22,7 +22,10 @@ export function isPeerIsolationDue(cluster: Cluster, store: PkiStore | undefined
   return cluster.tls.mode !== 'off' && needsPeerName(cluster, store)
 }
 
-/** Refuses if the peer certificates cannot be replaced now. Warns of a lost way back, or if others than members stay admitted. */
+/**
+ * Refuses if the peer certificates cannot be replaced now. Warns if `adopt --revert` becomes impossible, or if the peer
+ * port will still admit others than members.
+ */
 export function checkPeerIsolation(cluster: Cluster, store: PkiStore | undefined): Problem[] {
   if (!isPeerIsolationDue(cluster, store)) return peerPortProblems(cluster, store)
   if (store?.canSign('peer') !== false) {
@@ -43,9 +46,9 @@ export function endsRevert(store: PkiStore | undefined): boolean {
 }
 
 /**
- * Gives all members peer certificates with the reserved name, without a restart. Only then does `pki/` record that members must require
- * this name, from the next rolling restart on. So an interruption leaves a state from which any command can continue. The session must have
- * all members, and no other nodes.
+ * Gives all members peer certificates with the reserved name, without a restart. Only then does `pki/` record that
+ * members must require this name, from the next rolling restart on. So an interruption leaves a state from which any
+ * command can continue. The session must have all members, and no other nodes.
  */
 export async function preparePeerIsolation(
   session: Session,

@@ -12,7 +12,7 @@ import type { PkiStore } from '../../../pki/store.ts'
 /** The renewal of `maintain`. */
 export const inLastThird: Renewal = { kinds: new Set(['server', 'peer', 'client']), lastThird: true }
 
-/** Names the certificates of this renewal that expire soon: in `pki/`, or on a host that has missed its last renewal. */
+/** Lists the renewal's certificates that expire soon, in `pki/` or on a host that has missed its last renewal. */
 export function dueForRenewal(
   cluster: Cluster,
   store: PkiStore,

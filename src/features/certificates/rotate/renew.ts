@@ -28,7 +28,10 @@ import { dueForRenewal, inLastThird } from './expiring.ts'
 import { afterRun, checkAfterRun } from '../../../session/after-run.ts'
 import { requestExpiring } from '../signer/due-requests.ts'
 
-/** Renews the certificates of members and clients. With `--if-expiring`, this is the nightly job, which other work must not stop. */
+/**
+ * Renews the certificates of members and clients. With `--if-expiring`, this is the nightly job, which must not be
+ * blocked by other work.
+ */
 export async function renew(session: Session, options: RotateOptions): Promise<ExitCode> {
   const renewal = renewalOf(session, options)
   const isNightly = isNightlyRun(options)
@@ -64,7 +67,7 @@ function isNightlyRun({ ifExpiring, lastThird }: RotateOptions): boolean {
   return ifExpiring !== undefined || lastThird === true
 }
 
-/** The nightly job must not start a member that the user has stopped, nor wait for others that lack their quorum without it. */
+/** The nightly job must not start a member that the user has stopped, nor wait for a quorum that needs this member. */
 function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
   const isAnyStopped = (observed: ObservedState): boolean =>
     reachedHosts(observed).some(([, on]) => on.unit.active === 'inactive')
@@ -131,7 +134,7 @@ async function renewWith(
   )
 }
 
-/** Delivers the certificates of clients. Fails if hosts were unreachable, because they still have their old certificates. */
+/** Delivers the clients' certificates. Fails if hosts were unreachable, as those still have their old certificates. */
 async function finish(
   session: Session,
   options: RotateOptions,

@@ -39,7 +39,7 @@ import {
 } from '../signer/rotation.ts'
 import { confirmedIf, type Verdict } from '../../../session/operation/claims.ts'
 
-/** Runs a CA rotation until its next pause. Reads the current stage from `pki/` and the hosts. `--abort` has its own stages. */
+/** Runs a CA rotation to its next pause. `pki/` and the hosts show the current stage. `--abort` has its own stages. */
 export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
   if (session.on !== undefined)
     throw usageError('--on cannot be combined with --ca: all members must trust the same CAs')
@@ -55,9 +55,10 @@ export async function rotateCaOf(session: Session, options: RotateOptions): Prom
   })
 }
 
-/** The CA to which `--abort` returns comes from `pki/`: a host could name one that was replaced because its key had leaked. */
+/** Takes the CA for `--abort` from `pki/`, because a host could name a CA that was replaced after its key leaked. */
 function confirmRotation(store: PkiStore, { args }: OperationRecord, options: RotateOptions): Verdict {
-  // Once `pki/` trusts only one CA, the recorded one only tells the last stage from the first, and no command returns to it.
+  // Once `pki/` trusts only one CA, the recorded one only tells the last stage from the first, and no command returns
+  // to it.
   const isLastStage =
     store.next === undefined &&
     store.authorities.some(({ generation }) => generation === args['from'] && generation < store.generation)
@@ -99,7 +100,8 @@ async function decide(
   return {
     record: recordOf(own, from, aborting),
     check: async () => {
-      // A new rotation checks the clocks before it creates anything. Later, and on the way back, only new certificates depend on them.
+      // A new rotation checks the clocks before it creates anything. Later, and on the way back, only new certificates
+      // depend on them.
       if (own === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
       if (!aborting) refuseUnfit(session, store, observed, options)
       await session.state.provePassphrase(store)
@@ -202,7 +204,10 @@ function beganAt(store: PkiStore, own: OperationRecord | undefined): number {
   return store.trusted[0] ?? store.generation
 }
 
-/** What has expired and cannot be renewed: the old CA, or certificates of a signer that the inventory no longer names. */
+/**
+ * Names the expired thing that cannot be renewed: either the old CA, or the certificates of a signer that the inventory
+ * no longer names.
+ */
 type Expiry = 'CA' | 'certificates'
 
 function expiryOf(store: PkiStore, from: number, nowMs: number): Expiry | undefined {
@@ -249,7 +254,10 @@ async function agreeToRestart(session: Session, expiry: Expiry): Promise<void> {
   throw refusedError({ message: 'nothing was changed' })
 }
 
-/** Refuses an imported CA that does not allow the members' names: they may have changed since, and older releases did not check it. */
+/**
+ * Refuses an imported CA that does not allow the members' names. The names may have changed since the import, and older
+ * releases did not check them.
+ */
 function refuseUnfit({ cluster }: Session, store: PkiStore, observed: ObservedState, { to }: RotateOptions): void {
   const target = store.next ?? (to === 'imported' ? store.importedTarget : undefined)
   if (target === undefined) return

@@ -11,7 +11,10 @@ import { allSignedBy, forRotation } from './wanted.ts'
 import type { Renewal } from '../../../desired/renewal.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 
-/** Stores a request for each certificate that is missing, differs from the inventory or expires soon, or that a move to the signer needs. */
+/**
+ * Stores a request for each certificate that is missing, differs from the inventory, expires soon, or is needed for a
+ * rotation to the signer.
+ */
 export async function requestAllDue(session: Session, store: PkiStore, observed: ObservedState): Promise<void> {
   const { cluster, state, emit } = session
   const ca = store.signerCa()
@@ -27,7 +30,10 @@ export async function requestAllDue(session: Session, store: PkiStore, observed:
   await request(store, wanted, ca)
 }
 
-/** The end of a nightly renewal, which has not waited for a person: requests what expires soon, and throws if an answer is missing. */
+/**
+ * Ends a nightly renewal, which does not wait for a person to sign. Requests the certificates that expire soon, and
+ * throws if a request has no answer yet.
+ */
 export async function requestExpiring(
   cluster: Cluster,
   store: PkiStore,

@@ -39,7 +39,10 @@ export function checkMoveToSigner(cluster: Cluster, store: PkiStore): Problem[] 
   return sharedCaProblems(cluster)
 }
 
-/** Gets the certificates of the next CA before any member restarts, so that a signer that fails or takes weeks leaves nothing half done. */
+/**
+ * Gets the certificates of the next CA before any member restarts. If the signer fails or takes weeks, the cluster is
+ * then not left half changed.
+ */
 export async function signAhead({ cluster, emit }: Session, store: PkiStore, observed: ObservedState): Promise<void> {
   const { ca, wanted = [] } = forRotation(cluster, store, observed) ?? {}
   if (ca === undefined || wanted.length === 0) return
@@ -48,7 +51,10 @@ export async function signAhead({ cluster, emit }: Session, store: PkiStore, obs
   await task(emit, { id: `t-${what}`, what }, () => store.signing.prepare(wanted, ca))
 }
 
-/** When the first certificate of a member expires, if the inventory no longer names its signer. That is as good as the expiry of the CA. */
+/**
+ * Returns when the first member certificate expires, if the inventory no longer names its signer. This has the same
+ * effect as the expiry of the CA.
+ */
 export function endOfLeftSigner(store: PkiStore, generation: number): Date | undefined {
   const ca = store.signerCa(generation)
   if (ca === undefined || isSignerOf(store.signing.signer, ca.certificate)) return undefined

@@ -18,7 +18,10 @@ export interface CertificateRequestStatus {
   /** The member or client. */
   name: string
   use: LeafKind
-  /** `due`: no request exists yet. `outstanding`: the answer of the CA is missing. `accepted`: the answer is not installed yet. */
+  /**
+   * `due` means that no request exists yet, `outstanding` that the CA has not answered, and `accepted` that the answer
+   * is not installed yet.
+   */
   state: 'due' | 'outstanding' | 'accepted'
   /** When the request was made. */
   since: string | null

@@ -36,7 +36,7 @@ export interface TlsStage {
   pause?: string
 }
 
-/** The URLs that the running processes listen on show whether a stage is reached. A later stage includes the earlier ones. */
+/** The listen URLs of the running members show whether a stage is reached. A later stage includes the earlier ones. */
 export function tlsStages(stages: readonly TlsStage[]): Stage<DesiredState, ObservedState, TlsTarget>[] {
   return stages.map((stage) => ({
     ...stage,

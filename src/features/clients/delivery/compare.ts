@@ -21,7 +21,10 @@ export interface DeliveryPlan {
   unread: DeployError[]
   /** Directories with files that must not be replaced. */
   refused: DeployError[]
-  /** Markers of a release that did not record the command. The present one is recorded without a run, so that an update restarts no program. */
+  /**
+   * The markers from a release that did not record the command. The current command is recorded without running it, so
+   * that an update of etcd-deploy restarts no program.
+   */
   unrecorded: Pick<DeliveryChange, 'delivery' | 'script'>[]
 }
 
@@ -30,7 +33,10 @@ export function notRevoked(deliveries: readonly Delivery[], store: PkiStore | un
   return deliveries.filter(({ client }) => !store || !isClientRevoked(store, { name: client, kind: 'client' }))
 }
 
-/** Compares the machines with `pki/`. `reissued`: clients that get a new certificate first, for a plan that is only shown. */
+/**
+ * Compares the clients' machines with `pki/`. For a plan that is only shown, `reissued` lists the clients that would
+ * get a new certificate first.
+ */
 export function compareDeliveries(
   readings: readonly DeliveryReading[],
   store: PkiStore | undefined,
@@ -62,8 +68,8 @@ export function compareDeliveries(
 }
 
 /**
- * `reloadWith` may restart a program, so the machines of its client take turns. A machine has one change in a wave, so that a failure of
- * one client does not skip the others.
+ * `reloadWith` may restart a program, so the machines of its client take turns. A machine has one change in a wave, so
+ * that a failure of one client does not skip the others.
  */
 export function deliveryWaves(changes: readonly DeliveryChange[]): DeliveryChange[][] {
   const waves: DeliveryChange[][] = []
@@ -79,8 +85,8 @@ export function deliveryWaves(changes: readonly DeliveryChange[]): DeliveryChang
 }
 
 /**
- * Returns a function to call for each change right before it is applied. After a failed reload, the other machines of that client get only
- * their files, because the same command might stop the program on all of them.
+ * Returns a function to call for each change right before it is applied. After a failed reload, the other machines of
+ * that client get only their files, because the same command might stop the program on all of them.
  */
 export function untilReloadFails(): (change: DeliveryChange) => DeliveryChange {
   const failed = new Set<string>()

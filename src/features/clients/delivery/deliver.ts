@@ -77,8 +77,8 @@ async function deliverCertificates(
 }
 
 /**
- * Refuses a command before it changes the members, if a machine would refuse its files afterwards: for its host key, for a missing secret, or
- * for files of another CA. A machine that does not answer now may answer then.
+ * Refuses a command before it changes the members, if a machine would refuse its files afterwards: for its host key,
+ * for a missing secret, or for files of another CA. A machine that does not answer now may answer then.
  */
 async function refuseUndeliverable(session: Session, options: AfterRunOptions): Promise<void> {
   const store = await session.state.openPki()
@@ -125,7 +125,7 @@ async function recordCommands(
   return (await Promise.all(errors)).flat()
 }
 
-/** Returns the changes that `deliverCertificates` would apply. `reissued`: the clients that get a new certificate before. */
+/** Returns the changes that `deliverCertificates` would apply after the `reissued` clients got new certificates. */
 async function planDeliveries(
   session: Session,
   options: CommonOptions,

@@ -100,7 +100,7 @@ function warnOfMissing({ cluster, store, printNote }: LocalSession): void {
     )
 }
 
-/** The usual directories for the client's files, beside the settings of each program. etcdctl uses the files in `pki/`. */
+/** The usual directory for a client's files is beside the program's settings. etcdctl uses the files in `pki/`. */
 const directories: Record<Program, string | undefined> = {
   etcdctl: undefined,
   'kube-apiserver': '/etc/kubernetes/pki/etcd',

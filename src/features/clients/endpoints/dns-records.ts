@@ -6,7 +6,7 @@ import type { Cluster } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { covers, serverNames, toAddNames } from './server-names.ts'
 
-/** Returns the records by which `etcdctl --discovery-srv DOMAIN` finds the members, as lines of a zone file. `given`: `--domain`. */
+/** Returns the zone file lines by which `etcdctl --discovery-srv DOMAIN` finds the members. `given` is `--domain`. */
 export function dnsRecords(cluster: Cluster, store: PkiStore | undefined, given: string | undefined): string {
   const domain = domainOf(cluster, given)
   const hasTls = cluster.tls.mode !== 'off'
@@ -41,7 +41,7 @@ function domainOf({ tls }: Cluster, given: string | undefined): string {
   return canonicalAddress(text)
 }
 
-/** etcdctl compares a certificate with the target of the record, but with `--insecure-discovery=false` with the domain. */
+/** etcdctl checks a certificate against the record's target, or against the domain if `--insecure-discovery=false`. */
 function refuseMissingNames(cluster: Cluster, store: PkiStore | undefined, domain: string): void {
   const ofEach = targetsIn(cluster, domain).flatMap(({ node, target, addresses }) => {
     const names = serverNames(cluster, store, node)

@@ -15,8 +15,9 @@ interface Place {
 }
 
 /**
- * Returns a complete haproxy.cfg. Only the health checks use the files, because TLS of the clients is passed through. It has no
- * `observe layer4`: with `shutdown-sessions`, that closes the connection that finds a member stopped, instead of passing it to another.
+ * Returns a complete haproxy.cfg. Only the health checks use the files, because TLS of the clients is passed through.
+ * It has no `observe layer4`: with `shutdown-sessions`, that closes the connection that finds a member stopped, instead
+ * of passing it to another.
  */
 export function haproxyConfig(cluster: Cluster, listen: Place, files: Omit<ClientAccess, 'endpoints'>): string {
   const { name, nodes } = cluster
@@ -93,7 +94,10 @@ function checkLines(cluster: Cluster): string[] {
   ]
 }
 
-/** A full quota makes `/health` fail on all members, unless the release knows `exclude`. With `enable-v2`, the client port has no `/readyz`. */
+/**
+ * `/readyz` is preferred, because a full quota makes `/health` fail on all members, unless the release supports
+ * `exclude`. With `enable-v2`, the client port has no `/readyz`.
+ */
 function hasReadyz({ version, nodes }: Cluster): boolean {
   const lacksIt = nodes.some((node) => node.settings['enable-v2'] === 'true' && metricsPlace(node) === undefined)
   return !lacksIt && atLeast(version, minorSeries(version) === '3.4' ? '3.4.29' : '3.5.11')

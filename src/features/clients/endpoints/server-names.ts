@@ -5,8 +5,9 @@ import type { Cluster, Node } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 
 /**
- * Returns the names and addresses that the server certificate of a member contains. They come from `pki/`, because adopted certificates
- * and those of a CA with name constraints may lack `localhost`. Before the first `up`, they come from the inventory.
+ * Returns the names and addresses that the server certificate of a member contains. They come from `pki/`, because
+ * adopted certificates and those of a CA with name constraints may lack `localhost`. Before the first `up`, they come
+ * from the inventory.
  */
 export function serverNames(cluster: Cluster, store: PkiStore | undefined, { name, sans }: Node): string[] {
   const certificate = store?.leaf(memberLeafName(cluster, name), 'server')?.certificate

@@ -10,7 +10,10 @@ import type { Colors } from '../../../ui/colors.ts'
 import { markedLine } from '../../../ui/marked-line.ts'
 import { expiryText } from '../../../ui/units.ts'
 
-/** The certificate of a client without `deliver`. Its machines are unknown, so this is the last one that the user got from `pki/`. */
+/**
+ * The certificate of a client without `deliver`. The client's machines are unknown, so this is the last certificate
+ * that the user got from `pki/`.
+ */
 export interface ClientCertificateStatus {
   client: string
   notAfter: string

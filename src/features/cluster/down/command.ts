@@ -152,8 +152,9 @@ async function confirmed(
 }
 
 /**
- * Records in `pki/` that the cluster was removed, so that a new one can be created, and which of its members may still run. `before` is the
- * state before `down`, when etcd could still list its members. It excludes members that were removed earlier.
+ * Records in `pki/` that the cluster was removed, so that a new one can be created, and which of its members may still
+ * run. `before` is the state before `down`, when etcd could still list its members. It excludes members that were
+ * removed earlier.
  */
 export async function closeCluster(
   session: Session,
@@ -178,7 +179,7 @@ export async function closeCluster(
     session.emit({ type: 'warning', message, next })
 }
 
-/** Returns true if the hosts had only members of clusters that were removed before. Then the current cluster still runs on other hosts. */
+/** Returns true if the hosts had only members of removed clusters. The current cluster then still runs elsewhere. */
 function areOfEnded(before: ObservedState, store: PkiStore): boolean {
   const ids = reachedHosts(before).flatMap(([, { formed }]) => (formed === undefined ? [] : [formed.clusterId]))
   return ids.length > 0 && ids.every((id) => endedCluster(store, id) !== undefined)

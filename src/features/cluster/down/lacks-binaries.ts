@@ -6,7 +6,10 @@ import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
 import { hasOwnBinaries } from './steps.ts'
 
-/** Gets the binaries that `down` would delete to the controller, as a restore needs them. Returns true if they must stay on the hosts instead. */
+/**
+ * Makes sure that the controller has the binaries that `down` would delete, because a restore needs them. Returns true
+ * if they must stay on the hosts instead.
+ */
 export async function lacksBinaries({ cluster, emit, signal }: Session, observed: ObservedState): Promise<boolean> {
   const hosts = reachedHosts(observed).filter(([, on]) => hasOwnBinaries(cluster, on))
   const architectures = new Set(hosts.flatMap(([, on]) => on.architecture ?? []))

@@ -19,8 +19,8 @@ interface Removal {
 }
 
 /**
- * Removes all members and their files, without a quorum check. Accepts an unfinished operation, because after a permanent quorum loss only
- * `down` can end it.
+ * Removes all members and their files, without a quorum check. Accepts an unfinished operation, because after a
+ * permanent quorum loss only `down` can end it.
  */
 export function downProvider(
   cluster: Cluster,

@@ -33,8 +33,8 @@ export const disableMember: HostsStep = {
 }
 
 /**
- * Renames `member/` in the data directory and in a separate WAL directory, or deletes it with `--purge`. It stays in the same directory,
- * which may be a mount point.
+ * Renames `member/` in the data directory and in a separate WAL directory, or deletes it with `--purge`. It stays in
+ * the same directory, which may be a mount point.
  */
 export function archiveData({ purge }: { purge: boolean }): HostsStep {
   return {
@@ -57,7 +57,7 @@ export function archiveData({ purge }: { purge: boolean }): HostsStep {
   }
 }
 
-/** Removes the unit, settings, certificates, binaries and formed marker. The accounts stay, because they own the data. */
+/** Removes the unit, settings, certificates, binaries and formed marker. The accounts stay, as they own the data. */
 export const removeFiles: HostsStep = {
   name: 'files',
   reservedFor: 'down',
@@ -95,7 +95,10 @@ export const removeFiles: HostsStep = {
     }),
 }
 
-/** With `binaries.installed`, a later `up` or restore has no other source, even if `adopt` has copied the programs there. */
+/**
+ * Binaries of `binaries.installed` never count as ours, even if `adopt` has copied them there, because a later `up` or
+ * restore has no other source.
+ */
 function areOwnBinaries(cluster: Cluster, on: ReachedHost): boolean {
   return otherOwnerOf(cluster, on, 'binaries') === undefined && !areInstalled(cluster, on)
 }

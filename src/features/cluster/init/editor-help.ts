@@ -3,7 +3,10 @@ import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { createFile } from '../../../base/durable-files.ts'
 
-/** Editors find the types of an inventory through this file. It already led to them (`there`), was written, or lacks the `advice`. */
+/**
+ * The file through which editors find the types of an inventory. It was already correct (`there`), has been written
+ * (`written`), or needs the steps in `advice` (`lacking`).
+ */
 export interface EditorHelp {
   kind: 'there' | 'written' | 'lacking'
   file: string
@@ -12,8 +15,8 @@ export interface EditorHelp {
 }
 
 /**
- * For an installation by npm: a package.json to which the user adds etcd-deploy. No registry has the package, so a dependency on its version
- * could not be installed, or would install the package of a stranger.
+ * For an installation by npm: a package.json to which the user adds etcd-deploy. No registry has the package, so a
+ * dependency on its version could not be installed, or would install the package of a stranger.
  */
 export function addOwnDependency(folder: string, version: string): Promise<EditorHelp> {
   const install = `npm install --save-dev PATH/etcd-deploy-${version}.tgz, the file from which you installed etcd-deploy; ${ignored}`

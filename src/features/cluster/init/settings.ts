@@ -1,7 +1,10 @@
 import { flags, hasFlag } from '../../../etcd/settings/flags.ts'
 import type { Settings } from '../../../etcd/settings/settings.ts'
 
-/** By default, etcd keeps all history and never compares the data of its members. The second check runs after each compaction. */
+/**
+ * Turns on compaction and corruption checks, because by default etcd keeps all history and never compares the data of
+ * its members. The hash check runs after each compaction.
+ */
 export function initialSettings(version: string): Settings {
   const compaction = { 'auto-compaction-retention': '1h' } as const
   if (hasFlag(flags['feature-gates'], version))

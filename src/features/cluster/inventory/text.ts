@@ -16,7 +16,7 @@ type Origin =
   | { kind: 'environment'; of: string; unless?: string }
   | { kind: 'default'; unless?: string }
 
-/** Formats the resolved inventory: first the cluster's settings, then those that all nodes share, then those of single nodes. */
+/** Formats the resolved inventory: the cluster's settings, then those of all nodes, then those of single nodes. */
 export function inventoryText(
   { name, version, file, nodes }: { name: string; version: string; file: string; nodes: readonly string[] },
   all: readonly Explained[],

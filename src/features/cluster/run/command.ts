@@ -98,7 +98,7 @@ type CurrentNames = Partial<Record<string, string>>
 const stageFields: CurrentNames = { want: 'desired' }
 const stepFields: CurrentNames = { look: 'probe', alone: 'barrier', onlyIn: 'reservedFor' }
 
-/** Renames old fields of an exported playbook. It does not change values of another shape, because `playbookProblems` reports them. */
+/** Renames the old fields of an exported playbook. Malformed values are left for `playbookProblems` to report. */
 export function withCurrentFields(exported: unknown): unknown {
   return mapList(exported, 'stages', (stage) =>
     mapList(renamed(stage, stageFields), 'steps', (step) => renamed(step, stepFields)),

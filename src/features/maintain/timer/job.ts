@@ -38,7 +38,8 @@ export function markOf({ inventory }: Job): string {
 }
 
 /**
- * The type is `simple`, because systemd before 244 refuses to restart a `oneshot` service. The time limit ends a run that cannot stop itself.
+ * The type is `simple`, because systemd before 244 refuses to restart a `oneshot` service. The time limit ends a run
+ * that cannot stop itself.
  */
 export function serviceText(job: Job, everyS: number, secretsFile: string): string {
   const own = ['Type=simple', `RuntimeMaxSec=${longestRunS(everyS) + 120}s`, ...(everyS >= 3600 ? retries : [])]
@@ -46,8 +47,9 @@ export function serviceText(job: Job, everyS: number, secretsFile: string): stri
 }
 
 /**
- * After a boot or a suspend, the missed run may start before the network works: a user's systemd has no `network-online.target`. The start
- * limit ends the retries of a lasting failure. It holds for the timer too, so it must pass before the next regular run.
+ * After a boot or a suspend, the missed run may start before the network works: a user's systemd has no
+ * `network-online.target`. The start limit ends the retries of a lasting failure. It holds for the timer too, so it
+ * must pass before the next regular run.
  */
 const retries = [
   'Restart=on-failure',
@@ -118,7 +120,10 @@ const longestCronCommand = 990
 
 const nightHour = 3
 
-/** In UTC: in local time, systemd skips the hour that autumn repeats, and the whole day on which spring omits the hour of a nightly run. */
+/**
+ * Returns the schedule in UTC. In local time, systemd skips the hour that is repeated in autumn, and skips a whole day
+ * if the hour of the nightly run does not exist in spring.
+ */
 function calendarOf(job: Job, everyS: number): string {
   if (everyS < 60) return `*:*:0/${everyS}`
   if (everyS < 3600) return `*:0/${everyS / 60}:00`

@@ -42,7 +42,7 @@ export function unitsOf(cluster: string): Units {
   }
 }
 
-/** Returns why this machine cannot keep a timer, if so. With `mayChange`, it lets the user's systemd run without a login. */
+/** Returns why this machine cannot run a timer, if so. With `mayChange`, lets the user's systemd run without login. */
 export async function obstacleOf({ scope }: Units, { mayChange }: { mayChange: boolean }): Promise<string | undefined> {
   if (!existsSync('/run/systemd/system')) return 'this machine does not run systemd'
   if (scope.length === 0) return undefined

@@ -10,7 +10,10 @@ import { unitText, type Job } from './job.ts'
 import { runProgram, type Ended } from './programs.ts'
 import { systemctl, type Units } from './systemd.ts'
 
-/** Runs `maintain --dry-run` as the schedule will: in systemd if `units` is given, without a terminal, an agent, or the user's variables. */
+/**
+ * Runs `maintain --dry-run` as the schedule will run it: without a terminal, an agent or the user's variables, and in
+ * systemd if `units` is given.
+ */
 export async function runTrial(job: Job, units: Units | undefined): Promise<MaintainJson> {
   if (units !== undefined) return outcomeOf(await inSystemd(job, units), units)
   const { username } = ownUser()

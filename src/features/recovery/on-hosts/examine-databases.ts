@@ -24,7 +24,7 @@ export type Examined =
     }
   | { broken: string }
 
-/** Checks the databases of stopped members on their hosts, and compares the newest ones. The results have the same order. */
+/** Checks stopped members' databases on their hosts, and compares the newest. Results are in the order of `places`. */
 export async function examineDatabases(
   session: Session,
   places: readonly Pick<HostFile, 'host' | 'path'>[],
@@ -62,7 +62,10 @@ async function examine(
   })
 }
 
-/** Its number of keys is of no use: before 3.6 it counts all records, and later the one with which a restore has raised the revision. */
+/**
+ * The status of a database file, without its number of keys, which is useless: before 3.6 it counts all records, and
+ * from 3.6 on it includes the record with which a restore has raised the revision.
+ */
 interface Status {
   hash: number
   revision: number

@@ -17,7 +17,10 @@ import { among, runAmong, type Forming } from './forming.ts'
 import { findFile, type HostFile } from './host-file.ts'
 import { uploadTo } from './upload.ts'
 
-/** Restores the data of the first member, and records the new cluster in `pki/`. Until then its unit is disabled, so that no boot starts it. */
+/**
+ * Restores the data of the first member, and records the new cluster in `pki/`. Until then the member's unit is
+ * disabled, so that a reboot does not start it.
+ */
 export async function restoreFirst(forming: Forming): Promise<RestoredUsers | undefined> {
   const { session, running, source } = forming
   const { cluster } = session

@@ -9,8 +9,8 @@ import { mayHaveServed } from './lost-members.ts'
 import { awaitMembers, joinOrder, joinOthers, removeLost } from './other-members.ts'
 
 /**
- * Restores one member, starts it as a cluster of one, and lets the others join. etcd then moves the data itself. Once that member may have
- * served, nothing is restored again. Returns the users if this run has decided them.
+ * Restores one member, starts it as a cluster of one, and lets the others join. etcd then moves the data itself. Once
+ * that member may have served, nothing is restored again. Returns the users if this run has decided them.
  */
 export async function formThroughFirst(forming: Forming): Promise<RestoredUsers | undefined> {
   const { session, running } = forming

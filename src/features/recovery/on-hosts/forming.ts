@@ -17,7 +17,10 @@ export interface Forming {
   source: HostFile
 }
 
-/** Runs stages as if the inventory had only these nodes. The timers of features wait for the complete cluster, as they would slow it down. */
+/**
+ * Runs stages as if the inventory had only these nodes. The timers of features are left out until the cluster is
+ * complete, as they would slow it down.
+ */
 export async function runAmong(
   forming: Forming,
   names: readonly NodeName[],

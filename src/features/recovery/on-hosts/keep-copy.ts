@@ -15,8 +15,8 @@ export interface Copy {
 }
 
 /**
- * Returns false after a warning: the cluster is complete without this copy. Needs no lock and no operation record, which would block other
- * commands for hours on a slow network.
+ * Returns false after a warning: the cluster is complete without this copy. Needs no lock and no operation record,
+ * which would block other commands for hours on a slow network.
  */
 export async function keepCopy(session: Session, { of, to }: Copy): Promise<boolean> {
   const { connections, emit, signal } = session

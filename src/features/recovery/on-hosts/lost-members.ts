@@ -12,8 +12,8 @@ import type { Restoration } from '../restore/recorded.ts'
 type Store = Pick<PkiStore, 'formed'> | undefined
 
 /**
- * Whether the first member may have acknowledged writes. `pki/` records the new cluster before that member can start, so this is known
- * without its host. The hosts count too, as `pki/` may be an older copy.
+ * Whether the first member may have acknowledged writes. `pki/` records the new cluster before that member can start,
+ * so this is known without its host. The hosts count too, as `pki/` may be an older copy.
  */
 export function mayHaveServed(
   { clusterId, onHost }: Pick<Restoration, 'clusterId' | 'onHost'>,
@@ -24,7 +24,10 @@ export function mayHaveServed(
   return onHost !== undefined && records.some((formed) => formed !== undefined && formed.clusterId !== clusterId)
 }
 
-/** The members that a restored cluster has lost together with its quorum, before all had joined. `cluster`: the whole inventory. */
+/**
+ * Returns the members that a restored cluster has lost, together with its quorum, before all members had joined.
+ * `cluster` must be the whole inventory.
+ */
 export function lostMembers(
   cluster: Cluster,
   recorded: Pick<Restoration, 'clusterId' | 'onHost' | 'gone'>,

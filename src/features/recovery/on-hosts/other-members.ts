@@ -20,7 +20,10 @@ import { restorationOf } from '../restore/recorded.ts'
 import { changeHosts, throwAll } from '../restore/stop-members.ts'
 import { among, runAmong, type Forming } from './forming.ts'
 
-/** Adds the other nodes one at a time, as `member add` does: each is a learner until it serves reads with the data, and has caught up. */
+/**
+ * Adds the other nodes one at a time, as `member add` does. Each stays a learner until it serves reads of the data and
+ * has caught up.
+ */
 export async function joinOthers(forming: Forming, { voters, waiting }: JoinOrder): Promise<void> {
   const { memberAdd } = await import('../../../../playbooks/member-add.ts')
   const members = [...voters]
@@ -79,7 +82,7 @@ export async function awaitMembers(forming: Forming, before: ObservedState): Pro
   }
 }
 
-/** Removes the members whose hosts have died or lost their data since they were added. Those in the inventory join again. */
+/** Removes members whose hosts have died or lost their data since they joined. Those in the inventory join again. */
 export async function removeLost(forming: Forming, before: ObservedState): Promise<ObservedState> {
   const { session, running } = forming
   const { cluster } = session

@@ -13,8 +13,8 @@ import { withLocks } from '../../../session/with-locks.ts'
 import type { HostFile } from './host-file.ts'
 
 /**
- * Uploads a file to the host of the first member, for its test and its restore. Removes it again if `accept` throws, but not after an
- * interruption: the next run uses what has arrived.
+ * Uploads a file to the host of the first member, for its test and its restore. Removes it again if `accept` throws,
+ * but not after an interruption: the next run uses what has arrived.
  */
 export async function uploadOnce(
   session: Session,

@@ -12,8 +12,8 @@ import type { BeforeRestore } from '../restore/run.ts'
 import type { RecoverOptions } from './command.ts'
 
 /**
- * A restore through one member cannot be resumed if its cluster has served, and has lost its quorum. That cluster is recovered like any
- * other. Returns the record of such a restore, which may be an earlier `recover`.
+ * A restore through one member cannot be resumed if its cluster has served, and has lost its quorum. That cluster is
+ * recovered like any other. Returns the record of such a restore, which may be an earlier `recover`.
  */
 export async function lostRestore(
   session: Session,

@@ -26,7 +26,8 @@ export function checkNoLeader({ service }: Cluster, observed: ObservedState): Pr
         `to return to older data: ${suggest`snapshot restore --replace FILE`}`,
       ],
     })
-  // A learner holds no elections, so it never forgets its last leader. After a start, a member becomes ready only with a leader.
+  // A learner holds no elections, so it never forgets its last leader. After a start, a member becomes ready only with
+  // a leader.
   return hosts
     .filter(([, on]) => on.unit.active === 'active' && !isLeaderless(on))
     .flatMap(([name, { etcd }]) =>
@@ -42,7 +43,10 @@ export function checkNoLeader({ service }: Cluster, observed: ObservedState): Pr
     )
 }
 
-/** A majority that can run has every acknowledged write, so a repair loses nothing. `total`: the number of members of the old cluster. */
+/**
+ * Refuses a recovery if a majority can still run. That majority has every acknowledged write, so a repair loses
+ * nothing. `total` is the number of members of the old cluster.
+ */
 export function checkQuorumIsLost(cluster: Cluster, total: number, observed: ObservedState): Problem[] {
   const able = reachedHosts(observed)
     .filter(([name, on]) => hasWholeMember(clusterOn(cluster, name), on) && !crashes(on))
@@ -80,7 +84,10 @@ export function checkHostsAreLeft({ nodes }: Cluster, gone: readonly Node[]): Pr
   })
 }
 
-/** `recover` has stopped the survivors. One that is ready again has found a quorum, and may have newer writes than the chosen data. */
+/**
+ * `recover` has stopped the surviving members. If one of them is ready again, it has found a quorum, and may have newer
+ * writes than the chosen data.
+ */
 export function checkStillStopped(observed: ObservedState, survivors: readonly string[]): Problem[] {
   return reachedHosts(observed)
     .filter(([name, { unit }]) => survivors.includes(name) && unit.active === 'active')
@@ -95,7 +102,10 @@ export function checkStillStopped(observed: ObservedState, survivors: readonly s
     )
 }
 
-/** Members with different data or member lists cannot form a cluster. `cluster`: the whole inventory; `left`: the number of hosts that answer. */
+/**
+ * A resumed recovery must match its record, as members with different data or member lists cannot form a cluster.
+ * `cluster` is the whole inventory, and `left` is the number of hosts that answer.
+ */
 export function checkSameRecovery(
   cluster: Cluster,
   recorded: Pick<Restoration, 'source' | 'members' | 'gone' | 'from'>,

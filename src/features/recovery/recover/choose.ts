@@ -1,7 +1,7 @@
 import { refusedError, type DeployError } from '../../../base/errors.ts'
 import { suggest, type Suggestion } from '../../../base/suggest.ts'
 
-/** Data from which the new cluster can be formed. Its raft term is of no use here, as that rises with every failed election. */
+/** Data from which the new cluster can be formed. The raft term is left out, as every failed election raises it. */
 export interface Source {
   kind: 'survivor' | 'backup' | 'file'
   /** The value of `--from` that selects it. */
@@ -12,15 +12,15 @@ export interface Source {
   keys?: number | null
   /** Of the present keys and values. */
   sum?: number | undefined
-  /** The revisions of another cluster cannot be compared with those of this one, so only the user can choose its data. */
+  /** Only the user can choose the data of another cluster, as its revisions cannot be compared with this one's. */
   isOfOtherCluster?: boolean
   /** The reason why only the user can decide about this data. */
   doubt?: string | undefined
 }
 
 /**
- * Returns the source that `from` names, or the one with the highest revision. A survivor wins against a backup with the same revision, as
- * leases and users change without a new revision. `command`: the command line without `--from`.
+ * Returns the source that `from` names, or the one with the highest revision. A survivor wins against a backup with the
+ * same revision, as leases and users change without a new revision. `command`: the command line without `--from`.
  */
 export function chooseSource<T extends Source>(
   sources: readonly T[],

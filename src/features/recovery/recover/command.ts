@@ -12,8 +12,9 @@ export interface RecoverOptions extends RestorationOptions {
 }
 
 /**
- * Replaces a cluster that has lost its quorum with a new one, which is restored from the newest data. etcd's `--force-new-cluster` is not
- * used: it keeps the cluster ID, and some releases drop applied entries with it (etcd issue 14009).
+ * Replaces a cluster that has lost its quorum with a new one, which is restored from the newest data. etcd's
+ * `--force-new-cluster` is not used: it keeps the cluster ID, and some releases drop applied entries with it (etcd
+ * issue 14009).
  */
 export function recover(options: RecoverOptions): Promise<ExitCode> {
   return runRestoration(options, {

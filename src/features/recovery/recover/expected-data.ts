@@ -45,7 +45,10 @@ export async function placeOf(
   return from !== undefined && survivors.includes(from) ? (await databasesOn(session, [from]))[0] : undefined
 }
 
-/** The warnings of a replay belong before the question. Its failure matters only if it is chosen, and is reported then. */
+/**
+ * Replays the journal early, so that its warnings are printed before the user is asked. A failed replay is reported
+ * only later, if this source is chosen.
+ */
 async function replayIfNewest(session: Session, sources: readonly FoundSource[]): Promise<void> {
   const replay = sources.find(({ point }) => point?.replay !== undefined)
   if (replay === undefined) return

@@ -53,7 +53,10 @@ export interface Search {
 
 export type FoundSource = Source & { backup?: BackupJson; remarks?: Problem[]; data?: Data; point?: Point }
 
-/** Lists the survivors, the newest backups of this and the previous cluster, and the source that the user has named. Changes no host. */
+/**
+ * Lists the surviving members, the newest backups of this and the previous cluster, and the source that the user has
+ * named. No host is changed.
+ */
 export async function findSources(session: Session, search: Search): Promise<FoundSource[]> {
   const { clusterId, from, skipHashCheck } = search
   const survivors = await survivorsWithData(session, search)

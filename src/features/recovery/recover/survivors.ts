@@ -20,8 +20,8 @@ import { hostChange } from '../../../steps/host-change.ts'
 import { checkNoLeader } from './checks.ts'
 
 /**
- * Stops all survivors, each with its log applied to its database. Returns the reason for each survivor whose database cannot be trusted.
- * The caller holds the locks.
+ * Stops all survivors, each with its log applied to its database. Returns the reason for each survivor whose database
+ * cannot be trusted. The caller holds the locks.
  */
 export async function settleSurvivors(session: Session, before: ObservedState): Promise<Map<NodeName, string>> {
   const { cluster } = session
@@ -48,7 +48,10 @@ export async function settleSurvivors(session: Session, before: ObservedState): 
   return doubts
 }
 
-/** Returns the state with a fresh status of each survivor, if all report that they have no leader. A full reading would wait for one. */
+/**
+ * Returns the observed state with a new status of each surviving member, if all report that they have no leader. A full
+ * reading of the hosts would wait for a leader.
+ */
 async function stillLeaderless(session: Session, before: ObservedState): Promise<ObservedState | undefined> {
   const { cluster, connections, signal } = session
   const options = { what: 'ask the member for its leader', signal, timeoutMs: 15_000 }

@@ -24,7 +24,7 @@ import { settleSurvivors } from './survivors.ts'
 
 type Taken = Required<Pick<Restoration, 'source' | 'onHost' | 'copy'>>
 
-/** Stops the survivors, compares their data with the other sources, and brings the chosen data to where the restore needs it. */
+/** Stops the surviving members, compares their data with the other sources, and puts the chosen data in place. */
 export async function takeNewest(
   session: Session,
   found: readonly FoundSource[],

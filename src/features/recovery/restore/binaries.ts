@@ -3,7 +3,7 @@ import { DeployError } from '../../../base/errors.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import { hasVerifiedBinaries } from '../../../steps/binaries.ts'
 
-/** Gets the binaries to the controller. If their source fails, those on the hosts are enough, provided that every host has them. */
+/** Fetches the binaries to the controller. If their source fails, it is enough that every host already has them. */
 export async function binariesForRestore(
   context: Pick<Bring, 'cluster' | 'emit' | 'signal'>,
   observed: ObservedState,

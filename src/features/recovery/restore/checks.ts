@@ -22,8 +22,9 @@ import { checkSpace } from './space.ts'
 import { featureFiles } from '../../../etcd/feature-files.ts'
 
 /**
- * Finds everything that would keep the hosts of the session from forming a new cluster with this snapshot, also while they still have the
- * old one. Changes no host. In a `test`, only the file can fail, and the user is asked for no passphrase.
+ * Finds everything that would keep the hosts of the session from forming a new cluster with this snapshot, also while
+ * they still have the old one. Changes no host. In a `test`, only the file can fail, and the user is asked for no
+ * passphrase.
  */
 export async function checkRestore(
   session: Session,

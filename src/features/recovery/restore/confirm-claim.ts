@@ -67,7 +67,7 @@ export async function confirmRestoration(
   return confirmedIf(isNamed || existsSync(word), { args: { ...settled, from: word, source: { ...source, file } } })
 }
 
-/** `pki/` keeps the members that are gone, and later commands log in to them. So their SSH options must be the controller's. */
+/** Uses only the controller's SSH options, because `pki/` keeps gone members and later commands log in to them. */
 function ownMember({ nodes }: Cluster, store: PkiStore | undefined, claimed: RecordedMember): RecordedMember[] {
   const known = [...nodes, ...(store?.formed?.members ?? []), ...(store?.ended ?? [])].find(
     (member) => member.name === claimed.name && isSamePlace(member, claimed),
@@ -90,7 +90,10 @@ function stillServing(
   return names.length >= quorumOf(nodes.length) ? names : undefined
 }
 
-/** A final claim skips the checks that protect a healthy cluster. So it must fit the cluster of `pki/`, if that one serves. */
+/**
+ * A record from the hosts whose source is final skips the checks that protect a healthy cluster. It must therefore
+ * match the cluster in `pki/`, if that cluster still serves.
+ */
 function contradictions(
   cluster: Cluster,
   store: PkiStore | undefined,

@@ -12,8 +12,8 @@ import type { Session } from '../../../session/session.ts'
 import { receiveSnapshot, SourceFailed } from '../../../transfer/receive.ts'
 
 /**
- * Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an earlier copy. With
- * `mayBeInUse`, the member may run. Such a copy may be inconsistent, so never restore it.
+ * Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an
+ * earlier copy. With `mayBeInUse`, the member may run. Such a copy may be inconsistent, so never restore it.
  */
 export async function copyDatabase(
   { cluster, connections, signal, emit }: Session,

@@ -18,7 +18,10 @@ export type Data = SnapshotToRestore | HostData
 /** `file` only names the data in messages. */
 export type HostData = SnapshotFacts & Pick<SnapshotToRestore, 'totalKeys'> & { revision: number; onHost: HostFile }
 
-/** Verifies a backup, and tests it unless a test has restored it before. Fetches it only if the controller must send it to the members. */
+/**
+ * Verifies a backup, and tests it unless a test has restored it before. The backup is downloaded only if the controller
+ * must send it to the members.
+ */
 export async function backupData(session: Session, backup: BackupJson): Promise<Data> {
   if (staysOnHosts(session.cluster, backup)) return judgeBackup(session, backup)
   return readSnapshot(session, await fetchTested(session, backup))

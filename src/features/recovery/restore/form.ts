@@ -36,7 +36,10 @@ interface Extras {
   moreProblems?: (observed: ObservedState) => Problem[]
 }
 
-/** Ends the old cluster, if there is one, and forms the new one. `pki/` records the end in between, so that no resumed run ends the new one. */
+/**
+ * Ends the old cluster, if there is one, and forms the new one. In between, `pki/` records the end, so that a resumed
+ * run cannot end the new cluster.
+ */
 export async function formCluster(
   session: Session,
   options: ChangeOptions,

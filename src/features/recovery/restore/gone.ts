@@ -63,7 +63,7 @@ export function checkGoneNames(named: readonly string[], gone: readonly Node[], 
     })
 }
 
-/** A cluster that serves shows which of its members live, also if neither the controller nor any client port reaches them. */
+/** A serving cluster shows which members are alive, even if neither the controller nor a client port reaches them. */
 export function checkStillConnected(cluster: Cluster, all: ObservedState, gone: readonly Node[]): Problem[] {
   const hosts = reachedHosts(all).map(([, on]) => on)
   if (gone.length === 0 || !hosts.some((on) => isHealthy(on))) return []

@@ -1,6 +1,6 @@
 import type { SummedRevision } from '../../../etcd/snapshot/snapshot-status.ts'
 
-/** A checksum of the keys that exist and their values. Unlike etcd's hashes, it does not depend on how far a member has compacted. */
+/** A checksum of the existing keys and their values. Unlike etcd's hashes, it does not depend on compactions. */
 export class LiveSum {
   #sums: Map<string, number> | undefined = new Map()
 
@@ -23,7 +23,7 @@ export class LiveSum {
   }
 }
 
-/** How the keys change if the data of `present` is replaced with that of `restored`. Undefined if the keys do not fit into memory. */
+/** Counts the keys that change if `restored` replaces `present`. Returns undefined if they do not fit in memory. */
 export function keyChanges(
   { sums: present }: LiveSum,
   { sums: restored }: LiveSum,

@@ -30,8 +30,8 @@ export function oldMembers(
 }
 
 /**
- * The hosts that may have a member of the old cluster, and were not read. Every unreachable node counts: an unfinished operation may have
- * made it a member, without a record in `pki/`.
+ * The hosts that may have a member of the old cluster, and were not read. Every unreachable node counts: an unfinished
+ * operation may have made it a member, without a record in `pki/`.
  */
 export function missingMembers(
   cluster: Cluster,

@@ -26,14 +26,17 @@ export function checkOldMembers(cluster: Cluster, observed: ObservedState, clust
 }
 
 /**
- * Other operations need not end, as the new cluster matches the inventory. Only a CA rotation continues afterwards, as its state is in
- * `pki/`. A restore may have ended the old cluster already, and only its record knows the data.
+ * Other operations need not end, as the new cluster matches the inventory. Only a CA rotation continues afterwards, as
+ * its state is in `pki/`. A restore may have ended the old cluster already, and only its record knows the data.
  */
 export function remainderOf(other: OperationRecord): OperationRecord | 'nothing' | 'in the way' {
   return traitsOf(other).formsNewCluster === true ? 'in the way' : suspendableOf(other)
 }
 
-/** `recover` also follows a restore whose first members have served, and have lost their quorum. Its plan checks that. */
+/**
+ * `recover` may also replace an unfinished restore whose first members have served and then lost their quorum. The plan
+ * of `recover` checks this condition.
+ */
 export function remainderForRecover(other: OperationRecord): OperationRecord | 'nothing' | 'in the way' {
   return restorationOf(other).onHost === undefined ? remainderOf(other) : suspendableOf(other)
 }

@@ -15,7 +15,10 @@ import { lackedRevocations } from '../../../preflight/certificates/crl-match.ts'
 import { certificatesIn, checkPkiMatch, isPast } from '../../../preflight/certificates/pki-match.ts'
 import type { Situation } from './situation.ts'
 
-/** The newest copy of `pki/` may be lost with the controller. An older one is enough for a new cluster if it has a CA that the hosts trust. */
+/**
+ * The newest copy of `pki/` may be lost with the controller. An older copy is enough for a new cluster if it has a CA
+ * that the hosts trust.
+ */
 export function checkSameCa(cluster: Cluster, observed: ObservedState, store: PkiStore | undefined): Problem[] {
   return reachedHosts(observed).flatMap(([host, on]) => {
     const problems = checkPkiMatch(cluster, { hosts: new Map([[host, on]]) }, store)
@@ -31,7 +34,7 @@ export function checkSameCa(cluster: Cluster, observed: ObservedState, store: Pk
   })
 }
 
-/** The ID of the cluster that exists now: the one in `pki/`, unless the hosts have a later one that this copy does not know. */
+/** Returns the cluster ID in `pki/`, unless the hosts have a later cluster that this copy of `pki/` does not know. */
 export function presentClusterId(
   cluster: Cluster,
   observed: ObservedState,
@@ -40,7 +43,10 @@ export function presentClusterId(
   return (laterCluster(cluster, observed, store) ?? store?.formed)?.clusterId
 }
 
-/** Copies from the hosts to `pki/` what it lacks, before their files are removed. Otherwise revoked clients and a retired CA would be admitted again. */
+/**
+ * Copies from the hosts to `pki/` what it lacks, before their files are removed. Otherwise revoked clients and a
+ * retired CA would be admitted again.
+ */
 export async function updateOlderPki({ session, observed }: Situation): Promise<void> {
   const { cluster } = session
   const store = await session.state.openPkiToSign()

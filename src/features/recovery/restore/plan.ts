@@ -32,7 +32,8 @@ export async function recordOf(
     ...(store === undefined && { hasNewCa: true }),
   }
   const args = { ...before, ...own, clusterId, gone, survivors, members: initialCluster(session.cluster) }
-  // Ending members removes the record from their hosts. That must not look as if another controller had finished the operation.
+  // Ending members removes the record from their hosts. That must not look as if another controller had finished the
+  // operation.
   const { onHosts: _, ...begun } = found.own ?? beginOperation({ name, args, finish }, found.suspended)
   return { ...begun, args, finish }
 }
@@ -48,7 +49,10 @@ export async function refuseLiveRun(session: Session): Promise<void> {
   if (other !== undefined) throw other
 }
 
-/** Writes the record, and deletes the nodes of dead hosts from the inventory. The locks prove that no other run has begun during the questions. */
+/**
+ * Writes the record, and deletes the nodes of dead hosts from the inventory. Taking the locks proves that no other run
+ * has begun while the user answered the questions.
+ */
 export function withoutGoneNodes(whole: Session, { session, gone }: Situation): Pick<Plan, 'editInventory'> {
   const { cluster } = session
   const dead = whole.cluster.nodes.filter((node) => isAmong(gone, node))
@@ -65,7 +69,7 @@ export function withoutGoneNodes(whole: Session, { session, gone }: Situation): 
   }
 }
 
-/** Judges the number of members that the new cluster gets. If dead hosts leave fewer than three, `reportNewCluster` says so. */
+/** Warns about the size of the new cluster. If dead hosts leave fewer than three members, `reportNewCluster` does. */
 export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, gone: Situation['gone']): void {
   const count = cluster.nodes.length
   if (gone.length === 0 || count >= 3) for (const message of countWarnings(count)) emit({ type: 'warning', message })
@@ -93,8 +97,8 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
 }
 
 /**
- * Saves the first backup, fetches the promised copy, and reports on the gone hosts. Looks for them again only beside that
- * transfer, as each look costs seconds.
+ * Saves the first backup, fetches the promised copy, and reports on the gone hosts. Looks for them again only beside
+ * that transfer, as each look costs seconds.
  */
 export async function finishOnController(
   { session, missing }: Pick<Situation, 'session' | 'missing'>,

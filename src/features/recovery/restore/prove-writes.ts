@@ -12,8 +12,8 @@ import { shellFile } from '../../../base/shell-file.ts'
 import type { Session } from '../../../session/session.ts'
 
 /**
- * Clears the alarms that came with the snapshot, and tries a write. Returns the error if the cluster rejects it. `stored`: the number of
- * alarms in the snapshot, if known. The caller holds the locks.
+ * Clears the alarms that came with the snapshot, and tries a write. Returns the error if the cluster rejects it.
+ * `stored`: the number of alarms in the snapshot, if known. The caller holds the locks.
  */
 export async function proveWrites(
   { cluster, connections, emit, signal, fence }: Session,

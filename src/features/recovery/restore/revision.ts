@@ -5,7 +5,10 @@ import { readBackups } from '../../past/api.ts'
 import type { Situation } from './situation.ts'
 import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
-/** Returns by how much a restore must raise this revision. A watch from a revision that the cluster has not reached gets no event and no error. */
+/**
+ * Returns by how much a restore must raise this revision. Without that, a client that watches from a revision which the
+ * cluster has not reached would get no event and no error.
+ */
 export async function raiseFor({ session, observed, store, earlier }: Situation, revision: number): Promise<number> {
   // The backups are one source among several, and must not keep the cluster from coming back.
   const backups = session.cluster.backup === undefined ? [] : await readBackups(session).catch(() => [])

@@ -24,7 +24,10 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
   total: number
   /** The record of the run that this one resumes. */
   earlier: Restoration | undefined
-  /** The same, once its source is final. Until then the source is chosen again, as the old cluster may have served meanwhile. */
+  /**
+   * The record in `earlier`, once its source is final. Until then each run chooses the source again, as the old cluster
+   * may have served meanwhile.
+   */
   settled: Restoration | undefined
   /** No old cluster is left, so hosts may have the data of the new one. */
   hasEnded: boolean

@@ -43,7 +43,7 @@ export function checkSnapshotVersion(
   })
 }
 
-/** Refuses data with authentication if neither a certificate nor a password is a login, because all health checks would fail. */
+/** Refuses data with authentication if no certificate or password can log in, as all health checks would fail. */
 export function checkAuth(
   { tls, auth }: Cluster,
   { file, authEnabled = false }: Pick<SnapshotToRestore, 'file' | 'authEnabled'>,

@@ -26,9 +26,9 @@ import { checkSpace } from './space.ts'
 import { stopMembers } from './stop-members.ts'
 
 /**
- * If a host dies while the new cluster is formed, the others start over without it, as their data lists it as a member. If they have had a
- * quorum, clients may have written already. Then this function stops them, and returns their newest data as the source. Each run does so while
- * that data is in place, because a boot starts the members again.
+ * If a host dies while the new cluster is formed, the others start over without it, as their data lists it as a member.
+ * If they have had a quorum, clients may have written already. Then this function stops them, and returns their newest
+ * data as the source. Each run does so while that data is in place, because a boot starts the members again.
  */
 export async function rescueWrites(now: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
   const { session: whole, observed, hasEnded, earlier } = now

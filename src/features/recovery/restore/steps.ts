@@ -12,8 +12,8 @@ import { shellFile } from '../../../base/shell-file.ts'
 import { timeForSize } from '../../../base/time-for-size.ts'
 
 /**
- * Restores the data of every member before the cluster is created. All members use the same file, because etcd does not notice if they
- * start with different data.
+ * Restores the data of every member before the cluster is created. All members use the same file, because etcd does not
+ * notice if they start with different data.
  */
 export const restoreData: EtcdStep = {
   name: 'data of the snapshot',

@@ -15,8 +15,8 @@ import { testBeforeRestore, testRestore, type Tested } from '../../backups/api.t
 import type { Session } from '../../../session/session.ts'
 
 /**
- * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless the controller cannot
- * read it either: then nothing has checked the file for which a cluster would end.
+ * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless
+ * the controller cannot read it either: then nothing has checked the file for which a cluster would end.
  */
 export function testFile(session: Session, snapshot: SnapshotToRestore, uploaded?: HostFile): Promise<void> {
   const test = async (tested: Tested): Promise<void> =>

@@ -114,7 +114,7 @@ async function clusterOfRerun(session: Session, archive: Archive, choice: DataCh
   return source.clusterId
 }
 
-/** Warns about the journal of the wanted or a later cluster that has no backup: no restore can bring back its writes. */
+/** Warns if the wanted or a later cluster has a journal but no backup, because its writes cannot be restored. */
 export async function warnOfLoneJournals(
   session: Session,
   archive: Archive,

@@ -32,8 +32,8 @@ import type { Source } from './source.ts'
 import { highestRevision } from '../../../observe/data/highest-revision.ts'
 
 /**
- * Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo the restore. Returns
- * the copy that takes its place if the restore of a backup must not wait for a large download.
+ * Prints what the restore will lose, and asks. A snapshot of the present data shows the keys that change, and can undo
+ * the restore. Returns the copy that takes its place if the restore of a backup must not wait for a large download.
  */
 export async function confirmReplacing(
   now: Situation,

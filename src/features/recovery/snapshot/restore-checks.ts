@@ -9,12 +9,12 @@ import type { SnapshotStatus } from '../../../etcd/snapshot/snapshot-status.ts'
 import { startOver } from '../restore/recorded.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 
-/** Finds hosts with an etcd that is not managed by etcd-deploy. `down`, which the next check suggests, would not remove it. */
+/** Finds hosts with an etcd not managed by etcd-deploy. The next check suggests `down`, which would not remove it. */
 export function checkHostsAreFree(cluster: Cluster, observed: ObservedState): Problem[] {
   return cluster.nodes.flatMap((node) => checkHostIsFree(cluster, node, observed))
 }
 
-/** Refuses hosts with a member. `formed` is true if `pki/` knows their cluster: then the command `replacing` can replace it. */
+/** Refuses hosts with a member. If `pki/` knows their cluster (`formed`), the command `replacing` can replace it. */
 export function checkNoCluster(
   cluster: Cluster,
   observed: ObservedState,
@@ -39,7 +39,10 @@ export function checkNoCluster(
   })
 }
 
-/** Off-site copies name the real hosts. So a drill, or a repeated command, would otherwise replace a living cluster with older data. */
+/**
+ * Refuses if the hosts still have members. Off-site copies name the real hosts, so a drill or a repeated command would
+ * otherwise replace a live cluster with older data.
+ */
 export function checkIsLost(cluster: Cluster, observed: ObservedState, replacing: string): Problem[] {
   const held = hostsWithMember(cluster, observed)
   if (held.length === 0) return []

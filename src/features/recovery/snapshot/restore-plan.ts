@@ -155,7 +155,10 @@ async function checkHosts(whole: Session, all: ObservedState, now: Situation, re
   return problems.length === 0 && isNew && clusterId !== undefined ? checkSameCa(cluster, observed, store) : problems
 }
 
-/** Without an old cluster, a silent host more often has a wrong address than a dead member, so only `--gone` leaves it out. */
+/**
+ * Leaves out an unreachable host only if `--gone` names it. Without an old cluster, the cause is more often a wrong
+ * address than a dead member.
+ */
 function checkReached(
   { cluster }: Session,
   all: ObservedState,

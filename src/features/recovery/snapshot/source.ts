@@ -19,7 +19,7 @@ export interface Source<Snapshot extends Data = Data> {
   snapshot: Snapshot
 }
 
-/** The argument of `snapshot restore` and `snapshot test`. Without `file` and `name`, the command chooses the backup. */
+/** The argument of `snapshot restore` and `snapshot test`. Without `file` and `name`, the command picks a backup. */
 export interface Given {
   file?: (session: Session) => Promise<Source<SnapshotToRestore>>
   name?: string
@@ -38,7 +38,10 @@ export interface GivenOptions {
   journal?: boolean
 }
 
-/** Refuses a small, invalid file before `work` connects to the hosts. A large one is read in the session, which shows the progress. */
+/**
+ * Refuses a small invalid file before `work` connects to the hosts. A large file is read later, in the session, which
+ * can show the progress.
+ */
 export async function withGiven<T>(
   word: string | undefined,
   options: GivenOptions,

@@ -41,7 +41,8 @@ export function statePassphrase(options: PassphraseOptions): Promise<ExitCode> {
     const parts = partsOf(session, command, vaultIn(session, [next]))
     const { local, replica } = parts
     await fetchNewer(parts, emit)
-    // The stored inventory is code, which anyone with the old passphrase may have written. The new one vouches only for the local files.
+    // The stored inventory is code, which anyone with the old passphrase may have written. The new one vouches only for
+    // the local files.
     const own = writtenInventory(cluster)
     const other = outdatedOf(local.position(), own)
     if (other !== undefined) await confirmUndoing(session, local, other)

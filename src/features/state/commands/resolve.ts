@@ -35,7 +35,10 @@ export function stateResolve(options: CommonOptions & { keep: string }): Promise
   })
 }
 
-/** Stores a state that replaces all branches. Returns false if there is only one, and no host has a state with another passphrase. */
+/**
+ * Stores a state that replaces all branches. Returns false if there is only one branch and no host has a state with
+ * another passphrase.
+ */
 export async function resolveFork(
   session: Pick<Session, 'cluster' | 'state' | 'ask' | 'emit' | 'changed'>,
   parts: Omit<Parts, 'shelves'>,

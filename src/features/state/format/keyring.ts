@@ -5,8 +5,9 @@ import { Decrypter, Encrypter, Stanza } from 'age-encryption'
 import { Secret } from '../../../base/secret.ts'
 
 /**
- * The file key of age, and the part of the header that wraps it with a passphrase. All states have the same until the passphrase changes,
- * so a run derives one key, however many states it reads and writes. age encrypts each file with its own key, from this one and a nonce.
+ * The file key of age, and the part of the header that wraps it with a passphrase. All states have the same until the
+ * passphrase changes, so a run derives one key, however many states it reads and writes. age encrypts each file with
+ * its own key, from this one and a nonce.
  */
 export interface StateKey {
   fileKey: Secret<Uint8Array>
@@ -16,7 +17,10 @@ export interface StateKey {
 /** `locked`: the file has another passphrase. `damaged`: it is no age file with a passphrase, or it was changed. */
 export type Unsealed = { plain: Buffer; key: StateKey } | 'locked' | 'damaged'
 
-/** The default of age: 256 MiB of memory for each guess. A higher one is refused, or a header could exhaust the controller. */
+/**
+ * This is the default of the age format, at which each guess needs 256 MiB of memory. A higher factor is refused,
+ * because a header could otherwise exhaust the controller.
+ */
 const usualWorkFactor = 18
 
 /** Wraps a new file key with the passphrase, as the scrypt recipient of age does. */
@@ -67,7 +71,10 @@ const nonce = Buffer.alloc(12)
 const header =
   /^age-encryption\.org\/v1\n-> scrypt ([A-Za-z\d+/]{22}) ([1-9]\d?)\n([A-Za-z\d+/]{43})\n--- [A-Za-z\d+/]{43}\n/
 
-/** Accepts only a passphrase: a file for a public key could be made by anyone. The library would read a header of any length. */
+/**
+ * Accepts only a file that is encrypted with a passphrase, as anyone can encrypt for a public key. The header is parsed
+ * here, because the library would read one of any length.
+ */
 function stanzaOf(sealed: Buffer): Stanza | undefined {
   const [, salt = '', workFactor = '', body] = header.exec(sealed.toString('latin1', 0, 200)) ?? []
   if (body === undefined || Number(workFactor) > usualWorkFactor) return undefined

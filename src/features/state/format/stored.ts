@@ -54,7 +54,7 @@ export async function openSealed(
   return content === undefined ? 'damaged' : { ...content, id: digestOf(sealed), sealed, key: unsealed.key }
 }
 
-/** Format 2 adds `identity`. etcd-deploy 1.0.0 would drop that key from the next state, so it must refuse the format. */
+/** Format 2 adds `identity`. etcd-deploy 1.0.0 must refuse it, as it would drop that key from the next state. */
 const newestFormat = 2
 const manifestName = 'state.json'
 

@@ -4,7 +4,7 @@ import type { Files } from '../files.ts'
 import type { StateKey } from './keyring.ts'
 import type { Manifest, Opened } from './stored.ts'
 
-/** Opens and makes the states of one cluster. It loads the libraries, and reads the passphrase, only when it is used. */
+/** Decrypts and encrypts the states of one cluster. The libraries and the passphrase are loaded only on use. */
 export interface Vault {
   open(sealed: Buffer): Promise<Opened | 'locked' | 'damaged'>
   seal(manifest: Omit<Manifest, 'id'>, files: Files, key: StateKey): Promise<Opened>

@@ -40,7 +40,7 @@ export class HostShelves implements Shelves {
     return new Map(settled.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : [])))
   }
 
-  /** Each chunk extends the deadline of a command. So the size and the whole time have limits here, or a host could send for ever. */
+  /** Limits the size and the total time: each chunk extends a command's deadline, so a host could send for ever. */
   async download(host: string): Promise<Buffer> {
     const what = 'fetch the shared state'
     const limit = new AbortController()

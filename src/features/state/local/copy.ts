@@ -18,13 +18,19 @@ export interface Position {
   base?: (Manifest & { digests: Digests }) | undefined
   /** States that it has begun to store since. A host that is away may have one, so the next state replaces them too. */
   attempts?: readonly Entry[] | undefined
-  /** Set while changes since `base` have reached no host and no client, or are only a half-finished fetch. They can then be dropped. */
+  /**
+   * This is set while the changes since `base` can be dropped, because they have reached no host and no client, or are
+   * only a half-finished fetch.
+   */
   busy?: 'run' | 'fetch' | undefined
-  /** The applied inventory that was this controller's too: its `meaningOf` and `sharedValues`, and the `spellingOf` the local files then. */
+  /**
+   * The applied inventory that was this controller's too: its `meaningOf` and `sharedValues`, and the `spellingOf` the
+   * local files then.
+   */
   agreed?: { meaning: string; spelling: string; values?: Record<string, unknown>; at?: string } | undefined
 }
 
-/** The controller's copy of the state: its files, and their position. The position is in `pki/` too, so that both are copied together. */
+/** The controller's copy of the state. Its `Position` is stored in `pki/` too, so that it is copied with the files. */
 export class LocalCopy {
   /** Has the position, the encrypted base, and replaced directories. */
   readonly folder: string

@@ -5,7 +5,7 @@ import { removePath, renamePath } from '../../../base/durable-files.ts'
 import { publish } from '../../../pki/publish.ts'
 import { indexPath, isIndex, newestRevision, revisionIn, type Files } from '../files.ts'
 
-/** Reads the cluster's directory in `pki/`. A run does so before each change of a host, so files are read again only if they have changed. */
+/** Reads the cluster's directory in `pki/`. Unchanged files are cached, as a run reads it before each change. */
 export function pkiReader(folder: string): () => Map<string, Buffer> {
   const cache = new Map<string, { stamp: string; bytes: Buffer }>()
   const read = (name: string): [string, Buffer][] => {
@@ -14,7 +14,8 @@ export function pkiReader(folder: string): () => Map<string, Buffer> {
     if (stats === undefined) return []
     const stamp = `${stats.ino} ${stats.size} ${stats.ctimeNs}`
     const cached = cache.get(name)
-    // Only published files never change in place. The clock of a file system is too coarse to show every change of the others.
+    // Only published files never change in place. The clock of a file system is too coarse to show every change of the
+    // others.
     const bytes = cached?.stamp === stamp && revisionIn(name) !== undefined ? cached.bytes : readFileSync(path)
     cache.set(name, { stamp, bytes })
     return [[name, bytes]]

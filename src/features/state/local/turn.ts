@@ -10,7 +10,7 @@ const beatMs = 5000
 const silenceMs = 30_000
 const patienceMs = 15_000
 
-/** Keeps other processes of this controller from replacing `pki/` meanwhile. Returns the function that ends the turn. */
+/** Keeps other processes on this controller from replacing `pki/`, until the returned function is called. */
 export async function takeTurn(path: string, signal: AbortSignal): Promise<() => void> {
   const untilMs = Date.now() + patienceMs
   while (!created(path)) {
@@ -31,7 +31,7 @@ export async function takeTurn(path: string, signal: AbortSignal): Promise<() =>
   }
 }
 
-/** A process ID alone proves nothing after a reboot, or in a copy of the directory. So the holder also touches the file. */
+/** The holder also touches the file, as a process ID proves nothing after a reboot or in a copy of the directory. */
 export function isTaken(path: string): boolean {
   try {
     const [pid, machine] = readFileSync(path, 'utf8').split('\n')

@@ -87,7 +87,10 @@ async function fetchAndWork(
   return work(session)
 }
 
-/** The work must neither ask nor write before it has read the hosts. `up` does so for another inventory, and for ended members. */
+/**
+ * The work may begin at once only if it neither asks nor writes before it has read the hosts. `up` does so if another
+ * inventory was applied, or if ended clusters have left members.
+ */
 function mayBeginAtOnce({ standing }: Keeper, { local, replica }: Parts): boolean {
   const position = local.position()
   if (position.base === undefined || position.busy !== undefined || replica.lacksFiles()) return false
@@ -106,7 +109,10 @@ async function obstacleOf({ emit, signal }: FetchingSession, parts: Parts): Prom
   }
 }
 
-/** All that hosts have got is stored already. So the work is done also if another run has taken the locks since, or if it changes no files. */
+/**
+ * Stores the last changes of a run. Everything that the hosts have received is already stored, so a failure is only a
+ * warning if another run has taken the locks since, if the run is a rescue, or if it changes no files.
+ */
 async function finish(keeper: Keeper, isDone: boolean): Promise<void> {
   try {
     await keeper.finish(isDone)
@@ -175,7 +181,7 @@ async function reportLeftovers(keeper: Keeper, parts: Parts, command: string): P
     })
 }
 
-/** After `down` without `--purge` the state stays, like the data: other controllers learn from it that the cluster has ended. */
+/** Without `--purge`, `down` keeps the state, like the data, so other controllers learn that the cluster has ended. */
 async function removeEverywhere({ connections }: Session, { shelves, local }: Parts): Promise<void> {
   await Promise.all(connected(connections).map((host) => shelves.remove(host)))
   await local.forget()

@@ -21,8 +21,8 @@ import { appliedNow, type Parts } from './parts.ts'
 import { reportStored, warnOfObstacle } from './report.ts'
 
 /**
- * Stores the state during a run: before each change of a host, and before the locks are released. So whatever a host or a client has got
- * from `pki/`, the next controller finds in the state.
+ * Stores the state during a run: before each change of a host, and before the locks are released. So whatever a host or
+ * a client has got from `pki/`, the next controller finds in the state.
  */
 export class Keeper implements Sharing, LockKeeper {
   readonly probe: Script
@@ -256,7 +256,7 @@ export class Keeper implements Sharing, LockKeeper {
     return spellingOf(applied) !== spellingOf(this.#inventory) || signerCa !== applied.signerCa
   }
 
-  /** Two controllers with different logins in their inventories must not store a state in turns, with nothing else to do. */
+  /** Two controllers whose inventories differ only in their logins must not keep storing new states in turns. */
   #isInventoryNew(): boolean {
     const { base, agreed } = this.#parts.local.position()
     if (base === undefined || !isApplied(base.inventory, this.#inventory)) return true

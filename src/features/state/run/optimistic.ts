@@ -5,8 +5,9 @@ import { connected, idIn } from '../hosts/shelves.ts'
 import type { Parts } from './parts.ts'
 
 /**
- * Runs `work` on the local state at once, and reads the ID on each host together with its first probe. So a run that is up to date needs no
- * further round trip. If a host has another state, `work` is aborted before it has used any answer of that host, or done more than probing.
+ * Runs `work` on the local state at once, and reads the ID on each host together with its first probe. So a run that is
+ * up to date needs no further round trip. If a host has another state, `work` is aborted before it has used any answer
+ * of that host, or done more than probing.
  */
 export async function ifUpToDate(
   session: Session,

@@ -54,7 +54,7 @@ export function vaultIn(
 
 let lent: Passphrase | undefined
 
-/** `state restore` has the passphrase from its command line. The source in the inventory may not exist on the new controller yet. */
+/** `state restore` uses its command line's passphrase, as a new controller may still lack the inventory's source. */
 export function lendPassphrase(passphrase: Passphrase): void {
   lent = passphrase
 }

@@ -15,8 +15,8 @@ import { signerAccess } from './signer.ts'
 import { forController, sharedValues } from './values.ts'
 
 /**
- * Makes an edit in the values that a command works with, as `recover` must drop dead nodes although the local file is old.
- * The edit runs on printed values, so no code of another controller runs here.
+ * Makes an edit in the values that a command works with, as `recover` must drop dead nodes although the local file is
+ * old. The edit runs on printed values, so no code of another controller runs here.
  */
 export async function editedValues(
   { cluster, emit, ask }: Editing,

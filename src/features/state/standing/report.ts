@@ -50,7 +50,7 @@ export function updateFirst(outdated: Outdated, file: string): DeployError {
   return refusedError({ code: 'inventory-outdated', message, next: updateAdvice(outdated, file) })
 }
 
-/** Prints the difference, and writes the applied files where the user can copy them from. Returns the advice to do so. */
+/** Prints the difference, writes the applied files to a directory, and returns the advice to copy them from there. */
 export function reportDifference(
   { emit, cluster }: Pick<Session, 'emit' | 'cluster'>,
   local: LocalCopy,

@@ -35,8 +35,8 @@ export function caFileName(ca: string): string {
 }
 
 /**
- * Chooses the value of `tls.signer.ca` with which the inventory `file` finds the CA of the applied one, and the file to write.
- * That file is below the inventory, and replaces at most the CA at `previous`.
+ * Chooses the value of `tls.signer.ca` with which the inventory `file` finds the CA of the applied one, and the file to
+ * write. That file is below the inventory, and replaces at most the CA at `previous`.
  */
 export function placeCa(
   { signerCa, value }: WrittenInventory,

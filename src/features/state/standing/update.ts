@@ -21,7 +21,10 @@ import { forController, type Values } from './values.ts'
 /** `copied`: the new files are code of another controller, and only the next run finds out what they yield here. */
 export type Update = { kind: 'edited' | 'copied'; cluster: Cluster } | { kind: 'declined' } | { kind: 'impossible' }
 
-/** Shows the edit that gives the local file the applied values, asks, and writes it. The file keeps its logins and paths. */
+/**
+ * Shows the edit that gives the local file the applied values, asks, and writes it. The file keeps its logins and
+ * paths.
+ */
 export async function offerUpdate(
   { emit, ask }: Pick<Session, 'emit' | 'ask'>,
   local: LocalCopy,

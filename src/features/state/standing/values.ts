@@ -8,7 +8,9 @@ import { sortedText, type WrittenInventory } from '../inventory.ts'
 
 export type Values = Record<string, unknown>
 
-/** The values that describe the cluster, without the logins, paths, programs and sources of secrets of one controller. */
+/**
+ * The values that describe the cluster, without the logins, paths, programs and sources of secrets of one controller.
+ */
 export function sharedValues({ value, signerCa }: Pick<WrittenInventory, 'value' | 'signerCa'>): Values {
   const { ssh: _, binaries: __, state: ___, tls = {}, ...rest } = typed(value)
   delete tls.pki
@@ -39,8 +41,8 @@ export function merged<T>(base: unknown, winner: T, other: T): T {
 }
 
 /**
- * Makes a whole inventory of shared values, for the controller with the inventory `ownValues`. The other inventory gives only
- * what a new node, secret or release cannot do without. The caller sets the signer's file and program.
+ * Makes a whole inventory of shared values, for the controller with the inventory `ownValues`. The other inventory
+ * gives only what a new node, secret or release cannot do without. The caller sets the signer's file and program.
  */
 export function forController(shared: Values, ownValues: Values, otherValues: Values, signer: Values = {}): Values {
   const [whole, own, other] = [typed(shared), typed(ownValues), typed(otherValues)]

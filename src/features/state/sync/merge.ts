@@ -15,8 +15,8 @@ export interface Merged {
 }
 
 /**
- * Adds the certificates of other branches of `pki/` to the kept one. Otherwise a client with such a certificate could not be revoked by its
- * name, and a member with one would look as if this `pki/` were outdated.
+ * Adds the certificates of other branches of `pki/` to the kept one. Otherwise a client with such a certificate could
+ * not be revoked by its name, and a member with one would look as if this `pki/` were outdated.
  */
 export function mergeBranches(kept: Files, others: readonly Files[]): Merged {
   const files = new Map(kept)
@@ -62,7 +62,10 @@ export function mergeBranches(kept: Files, others: readonly Files[]): Merged {
   }
 }
 
-/** The last certificate of a name is the one in use. Members keep those of the kept branch, and a client keeps its newest. */
+/**
+ * Adds a certificate to the index, in which the last one of a name is the one in use. Members keep the certificates of
+ * the kept branch, and a client keeps its newest.
+ */
 function withLeaf(index: State, leaf: IssuedLeaf, files: Files): State {
   const startOf = (each: IssuedLeaf): Date => readCertificate(String(files.get(pathOf(each, '.crt')))).notBefore
   const present = index.leaves.findLast((each) => leafKey(each) === leafKey(leaf))

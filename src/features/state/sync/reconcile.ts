@@ -51,7 +51,10 @@ export function reconcile({ local, base, remote, isAbandoned }: Sides): Reconcil
   }
 }
 
-/** Whether files of the base were lost here, or an older copy of `pki/` was put in their place. Such files must never be stored. */
+/**
+ * Returns true if the controller has lost files of the base state, or if an older copy of `pki/` has replaced them. The
+ * local files must then never be stored.
+ */
 export function isBehind(local: Files, base: Digests): boolean {
   if (newestRevision(local.keys()) < revisionOf(base)) return true
   return Object.keys(base).some((path) => revisionIn(path) !== undefined && !isIndex(path) && !local.has(path))

@@ -43,7 +43,7 @@ export interface Draft {
   isUnread?: boolean
 }
 
-/** Keeps the files of one controller and the states on the hosts in step. Who stores must hold the locks of those hosts. */
+/** Keeps a controller's files and the states on the hosts in sync. To store, the caller must hold the hosts' locks. */
 export class Replica {
   readonly held: Holdings = new Map()
   readonly #options: ReplicaOptions
@@ -75,7 +75,7 @@ export class Replica {
     return base !== undefined && isBehind(local.files(), base.digests)
   }
 
-  /** Takes the newest state among those in `held` and `more`. Throws at a fork. Decrypts nothing if the controller is up to date. */
+  /** Installs the newest state in `held` and `more`. Throws at a fork. An up-to-date controller decrypts nothing. */
   async fetch(more: readonly Opened[] = []): Promise<Fetched | undefined> {
     const { local, signal } = this.#options
     const opened = [...more, ...(await this.#checkedSurvey(more))]
@@ -102,7 +102,7 @@ export class Replica {
     if (newer !== undefined) throw stateChanged(entryText(newer))
   }
 
-  /** Returns the states that nothing has replaced. The local files are one, unless a single newer state includes them. */
+  /** Returns the states that nothing has replaced. The local files count, unless one newer state includes them. */
   branches(opened: readonly Opened[]): Branch[] {
     const { base } = this
     const newer = this.#newer(opened)
@@ -144,7 +144,10 @@ export class Replica {
     return state
   }
 
-  /** Writes a new state to the hosts. One is enough: every controller that reaches it takes the state, and copies it to the others. */
+  /**
+   * Writes a new state to the hosts. One host is enough, because every controller that reaches it fetches the state and
+   * copies it to the other hosts.
+   */
   async publish(hosts: readonly string[], { files, inventory, key, replaces, isUnread }: Draft): Promise<Opened> {
     const { cluster, local, vault, author } = this.#options
     const { attempts = [] } = local.position()
@@ -177,7 +180,7 @@ export class Replica {
     this.#warnOf(await this.#upload(behind, { ...base, sealed: this.#options.local.sealed(base) }))
   }
 
-  /** Makes the state the base, with these local files. Returns the place of the previous directory, if `keepsOld` is set. */
+  /** Makes the state the base, with these local files. With `keepsOld`, returns the previous directory's new path. */
   async install(state: Opened, files: Files, keepsOld: boolean): Promise<string | undefined> {
     const { local } = this.#options
     // Local revisions that are kept are not part of the fetch, and must survive a crash in it.

@@ -12,7 +12,10 @@ import { pkiReader, writePki } from '../local/pki-files.ts'
 import type { CheckFit } from './fit.ts'
 import type { Merged } from './merge.ts'
 
-/** Signs a revocation list with the revocations of all branches, and compares the result with the members. This happens in `folder`, so that `pki/` changes only in one step. */
+/**
+ * Signs a revocation list with the revocations of all branches, and compares the result with the members. This happens
+ * in `folder`, so that `pki/` changes only in one step.
+ */
 export async function withRevocations(
   { cluster, state }: { cluster: Cluster; state: StoredState },
   { files, revocations }: Merged,

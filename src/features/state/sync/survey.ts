@@ -15,7 +15,10 @@ export function hostsHolding(held: Holdings, isMeant: (id: string | undefined) =
 /** The files on the hosts. */
 export interface Shelves {
   download(host: string): Promise<Buffer>
-  /** Replaces the file completely or not at all, and only if it still has the ID `expected`. `keepsOld` renames the old one. */
+  /**
+   * Replaces the file completely or not at all, and only if it still has the ID `expected`. `keepsOld` renames the old
+   * one.
+   */
   upload(host: string, sealed: Buffer, expected: string | undefined, keepsOld: boolean): Promise<void>
 }
 
@@ -38,7 +41,10 @@ export interface Surveying {
   vault: Pick<Vault, 'open'>
 }
 
-/** Downloads and opens each state that is not among `known` and their ancestors. Corrects `held` if a host has got another one meanwhile. */
+/**
+ * Downloads and opens each state that is not among `known` and their ancestors. Corrects `held` if a host has received
+ * another state meanwhile.
+ */
 export async function survey(
   { cluster, size, shelves, vault }: Surveying,
   held: Holdings,
@@ -76,7 +82,10 @@ export async function survey(
   }
 }
 
-/** A file with another passphrase may be the newest state. It is ignored only if most of the `size` hosts have a state that opens. */
+/**
+ * A file with another passphrase may be the newest state. It is ignored only if a majority of all hosts (`size`) have a
+ * state that can be decrypted.
+ */
 export function refuseLocked({ locked, damaged }: Survey, held: Holdings, size: number): void {
   const readable = [...held.values()].filter((id) => id !== undefined).length - locked.length - damaged.length
   if (locked.length > 0 && readable <= size / 2) throw wrongPassphrase(`on ${locked.join(', ')}`)

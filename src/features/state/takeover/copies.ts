@@ -82,7 +82,10 @@ const otherPassphrase = 'has another passphrase'
 /** `isFirst`: no copy with a later name has opened. */
 type Skipped = Copy & { why: string; isFirst: boolean }
 
-/** Reads all copies, because one host could give many old ones the latest names. Opens only those that no opened state has replaced. */
+/**
+ * Reads all copies, because one host could give the latest names to many old copies. Decrypts only the copies that no
+ * decrypted state has replaced.
+ */
 async function openCopies(copies: readonly Copy[], vault: Vault): Promise<{ opened: Opened[]; skipped: Skipped[] }> {
   const opened: Opened[] = []
   const known = new Set<string>()

@@ -27,7 +27,10 @@ export interface FoundStates {
   clusterId: string | undefined
 }
 
-/** Reads the state on one host, and then on all hosts of its inventory, until none has a newer one. Runs no code from any of them. */
+/**
+ * Reads the state on one host, and then on all hosts of that state's inventory, until no host has a newer state. No
+ * code from any of these states is run.
+ */
 export async function findStates(takeover: Takeover, address: string, sudo: string | undefined): Promise<FoundStates> {
   const { host, port } = parseJump(address)
   const login = await loginOf(takeover, address, sudo)
@@ -97,7 +100,10 @@ async function firstState(
   }
 }
 
-/** The first host may show the state of an earlier cluster with the same name and passphrase, whose inventory must not run. */
+/**
+ * The first host may have the state of an earlier cluster with the same name and passphrase. The inventory of that
+ * state must not be run.
+ */
 function refuseForeign(host: string, first: Opened, others: readonly Opened[]): void {
   const other = others.find((state) => !isSameCluster(state, first))
   if (other === undefined) return

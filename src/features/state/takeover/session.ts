@@ -60,7 +60,7 @@ export function withTakeover(
   })
 }
 
-/** Reads the value of an option that names the source of a secret. The error never shows it, as it may be the secret itself. */
+/** Parses an option that names a secret's source. The error never shows the value, which may be the secret itself. */
 export function sourceOf(flag: string, text: string, label: string): SecretSource {
   const source = secretSource(secretIn(text), label, { home: homedir(), folder: process.cwd() })
   if (source !== undefined) return source

@@ -19,7 +19,7 @@ import { loadInventory } from '../../../inventory/load.ts'
 import { agreement } from '../standing/compare.ts'
 import { withItsState } from '../../../session/load-cluster.ts'
 
-/** Makes the current directory a controller with these states, the first of which is the newest. Returns its cluster. */
+/** Makes the current directory a controller with these states, and returns its cluster. The newest comes first. */
 export async function settle(
   takeover: Takeover,
   states: readonly [Opened, ...Opened[]],

@@ -29,8 +29,8 @@ export interface Wishes {
 }
 
 /**
- * Writes the inventory and its imports into the current directory, but overwrites no file. If it cannot be loaded or edited here, its values
- * are written as JSON too. Returns the file to use.
+ * Writes the inventory and its imports into the current directory, but overwrites no file. If it cannot be loaded or
+ * edited here, its values are written as JSON too. Returns the file to use.
  */
 export async function writeInventory(
   inventory: WrittenInventory,

@@ -12,7 +12,7 @@ import type { StatusSection } from '../../../session/status-section.ts'
 /** The result of `status` for one of several inventories. */
 export type ClusterAnswer = { inventory: string } & ({ status: ClusterStatus } | { error: ErrorJson })
 
-/** Shows several clusters in one table, and below it a line for each cluster that has a problem or could not be read. */
+/** Shows several clusters in one table, followed by a line for each that has a problem or could not be read. */
 export function clustersText(
   answers: readonly ClusterAnswer[],
   { colors, columns }: Shown,

@@ -9,7 +9,8 @@ interface MemberColumn extends Column {
 }
 
 /**
- * Shows a row for each member. On narrow terminals the IDs are below the table, and on very narrow ones the members are listed as records.
+ * Shows a row for each member. On narrow terminals the IDs are below the table, and on very narrow ones the members are
+ * listed as records.
  */
 export function statusTable({ members, time }: ClusterStatus, { colors, columns }: Shown): string {
   const render = (chosen: readonly MemberColumn[], maxWidth: number): string => {

@@ -2,14 +2,15 @@ import { loginLine, readingShell, remoteCommand, sudoCommand, type Escalation } 
 import { shellFile } from '../../../base/shell-file.ts'
 
 /**
- * sudo may record its input and output (`log_input`, `log_output`), also on a central server. So private content goes through a named pipe
- * between the shell of the SSH user and that of root: the files that a script installs, or the script's stdout.
+ * sudo may record its input and output (`log_input`, `log_output`), also on a central server. So private content goes
+ * through a named pipe between the shell of the SSH user and that of root: the files that a script installs, or the
+ * script's stdout.
  */
 export type Beside = 'files' | 'output'
 
 /**
- * Returns the command that starts a shell as root, and the relay script to send to it first, if private content bypasses sudo.
- * `waitsUntilReady`: the script is sent only after the ready line.
+ * Returns the command that starts a shell as root, and the relay script to send to it first, if private content
+ * bypasses sudo. `waitsUntilReady`: the script is sent only after the ready line.
  */
 export function rootShell(
   escalation: Escalation,
@@ -27,8 +28,8 @@ export function rootShell(
 }
 
 /**
- * The script for the shell of the SSH user, after a line with its length. It starts sudo and reads frames from stdin: the password, if sudo
- * asks for it, and the script for root. The content of files follows.
+ * The script for the shell of the SSH user, after a line with its length. It starts sudo and reads frames from stdin:
+ * the password, if sudo asks for it, and the script for root. The content of files follows.
  */
 function composeRelay(
   escalation: Exclude<Escalation, { kind: 'none' }>,

@@ -10,7 +10,7 @@ import type { Process } from '../process.ts'
 
 type SudoPassword = Extract<Escalation, { kind: 'sudo-password' }>
 
-/** Throws if the password was already refused. Do not start sudo then, because it counts a prompt without an answer as a failure. */
+/** Throws if the password was already refused. sudo must not start then: it counts an unanswered prompt as failed. */
 export function mayAskSudo({ refusedAt }: SudoPassword, attempt: Attempt): void {
   const at = refusedAt()
   if (at !== undefined) throw refusedBefore(attempt, at)
