@@ -47,7 +47,7 @@ export async function withReadableSecrets(
   const readable: FeatureFiles[] = []
   for (const files of of) {
     try {
-      // An operation may have ended the old cluster by now, so it must not wait for an answer.
+      // An operation may have ended the old cluster meanwhile, so it must not wait for an answer.
       await refuseReplacedSecrets(session, await readSecrets(session, [files]), { mayAsk: !areOptional })
       readable.push(files)
     } catch (error) {
