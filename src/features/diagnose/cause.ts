@@ -9,6 +9,8 @@ export interface Cause {
   victimOf?: readonly FindingCode[]
   /** It is a danger, but explains no slow request and no election. */
   isLatent?: true
+  /** It can raise the alarm NOSPACE. */
+  fillsQuota?: true
   find(facts: Facts): Suspect[]
   next(): string[]
 }

@@ -18,7 +18,10 @@ type Case = Suspect & { cause: Cause }
 /** Depends on nothing but the recording, so that a file gives the same findings later. */
 export function conclude(recording: Recording): DiagnosisJson {
   const facts = new Facts(recording)
-  const suspects = [...causes, noCause].flatMap((cause) => cause.find(facts).map((suspect) => ({ ...suspect, cause })))
+  const suspects = [...causes, noCause]
+    .flatMap((cause) => cause.find(facts).map((suspect) => ({ ...suspect, cause })))
+    // With --until, the sample lies outside the period.
+    .filter(({ span }) => span.fromMs <= recording.untilMs)
   // A victim is out as soon as it is found, so that two suspects cannot excuse each other.
   const left = new Set(suspects)
   for (const victim of suspects.toReversed()) if (isExplained(facts, victim, [...left])) left.delete(victim)
@@ -89,9 +92,14 @@ function findingOf(facts: Facts, cases: readonly Case[], jobs: readonly Job[]): 
     from: iso(span.fromMs),
     to: iso(span.toMs),
     occurrences: starts.length,
-    ongoing: overlaps(span, lateInSample),
+    ongoing: cases.some((each) => overlaps(each.span, lateInSample)),
   }
-  const texts = { message, evidence: evidence.filter((line) => typeof line === 'string'), next: cause.next() }
+  const outage = cause.fillsQuota === true && facts.recording.isOutOfSpace ? 'etcd rejects all writes (NOSPACE): ' : ''
+  const texts = {
+    message: outage + message,
+    evidence: evidence.filter((line) => typeof line === 'string'),
+    next: cause.next(),
+  }
   return [{ code: cause.finding, hosts, certainty, ...times, effects, ...texts }]
 }
 

@@ -81,6 +81,8 @@ export const sampleSchema = z.object({
   memoryBytes: amount,
   availableBytes: amount,
   freeDiskBytes: amount.optional(),
+  /** All that was read and written on the disk with the data, if that disk is known. */
+  deviceBytes: amount.optional(),
   etcd: z
     .object({
       runMs: amount,

@@ -24,17 +24,19 @@ export function diagnosisText(diagnosis: DiagnosisJson, view: View): string {
   const clock: Clock = (time) => fullTime(time).slice(isOneDay ? 11 : 5, 19)
   return [
     ...(findings.length === 0 ? ['No incident and no cause found in what was examined.'] : []),
-    ...findings.map((finding) => findingText(finding, clock, view)),
+    ...findings.map((finding) => findingText(finding, sampledAt, clock, view)),
     ...(timeline.length === 0 ? [] : [timelineText(timeline, clock, view)]),
     ...loadTables(load, view),
     examinedText(diagnosis, view),
   ].join('\n\n')
 }
 
-function findingText(finding: FindingJson, clock: Clock, { colors }: View): string {
+function findingText(finding: FindingJson, sampledAt: string, clock: Clock, { colors }: View): string {
   const { from, to, ongoing, effects, message, code, certainty } = finding
   const isLong = Date.parse(to) - Date.parse(from) > 20_000
-  const when = ongoing ? (isLong ? `since ${clock(from)}` : 'now') : `${clock(from)} to ${clock(to)}`
+  const lasts = ongoing && Date.parse(sampledAt) - Date.parse(to) < 20_000
+  const period = `${clock(from)} to ${clock(to)}${ongoing ? ', and again now' : ''}`
+  const when = lasts ? (isLong ? `since ${clock(from)}` : 'now') : period
   const headline = `${[when, effectsText(effects)].filter(Boolean).join('  ')}: ${message}`
   const label = colors.dim(code === 'no-cause-found' ? `[${code}]` : `[${code}, ${certainty}]`)
   return [
@@ -72,7 +74,7 @@ function loadTables({ writers, addresses }: LoadJson, view: View): string[] {
   const shown = (head: Column[], rows: string[][]): string[] =>
     rows.length === 0 ? [] : [table(head, rows.slice(0, most.rows), view)]
   return [
-    ...shown(columns('CLIENT', 'ADDRESS', 'WRITES/S', 'SIZE/S', 'BELOW'), ofWriters),
+    ...shown(columns('CLIENT', 'ADDRESS', 'WRITES/S', 'SIZE/S', 'PREFIX'), ofWriters),
     ...shown(columns('ADDRESS', 'CONNECTIONS', 'TO ETCD/S', 'FROM ETCD/S'), ofAddresses),
   ]
 }
@@ -90,6 +92,9 @@ function examinedText({ hosts, since, until, load, effects }: DiagnosisJson, { c
     'and a sample of disks, processors, memory, network, clients and databases.',
     ...(effects.slowestMs > 0 ? [`In all: ${effectsText(effects)}, of up to ${msText(effects.slowestMs)}.`] : []),
     `Not visible: the keys and clients of fast reads${reads}, short connections, and clients behind a proxy.`,
+    ...(load.writers?.some(({ client }) => read.includes(client ?? '')) === true
+      ? ["A client with the name of a node is that member's JSON gateway, or uses its certificate."]
+      : []),
     ...(load.writers === null ? ['The writes by client are unknown, because no WAL could be read.'] : []),
     ...(load.writers !== null && load.writesRead < 0.95
       ? [`The writes by client are estimated from ${percent(Math.max(0.01, load.writesRead))} of them.`]

@@ -2,6 +2,7 @@ import { shellFile } from '../../../base/shell-file.ts'
 import { readLog } from '../../exec/api.ts'
 import { eventSchema, type Gap, type HostRecord, type LogEvent } from '../recording.ts'
 import { eventsInLine, rareMessages } from './log-lines.ts'
+import { withoutNames } from './prefix.ts'
 import { readLines, type Source } from './source.ts'
 import { eventsInEntry, systemMessages } from './system-lines.ts'
 
@@ -99,6 +100,8 @@ class MergedEvents {
 
   all(): LogEvent[] {
     const valid = [...this.#events.values()].flatMap((event) => eventSchema.safeParse(event).data ?? [])
+    const shown = withoutNames(valid.map(({ prefix = '', count }) => ({ prefix, weight: count })))
+    for (const event of valid) event.prefix &&= shown(event.prefix)
     return valid.toSorted((a, b) => a.atMs - b.atMs).slice(-50_000)
   }
 }

@@ -1,3 +1,5 @@
+import { sum } from '../numbers.ts'
+
 /**
  * Shortens a key to its first two parts, or for Kubernetes to its resource. This is stricter than in `space --keys`,
  * because people publish the result: it never has the last part of a key, and ends before a part that looks like an ID.
@@ -6,9 +8,29 @@ export function prefixOf(key: string): string {
   const resource =
     /^\/registry\/(?:[a-z\d-]{1,30}\.[a-z\d.-]{1,35}\/)?(?:services\/(?=endpoints\/))?[a-z]{1,40}\//.exec(key)
   if (resource !== null) return resource[0]
-  const [, root = '', ...parts] = /^(\/?)([^/:]*[/:])?([^/:]*[/:])?/.exec(key) ?? []
+  const firstParts = key.includes('/') ? /^(\/?)([^/]*\/)?([^/]*\/)?/ : /^()([^:]*:)?([^:]*:)?/
+  const [, root = '', ...parts] = firstParts.exec(key) ?? []
   const end = parts.findIndex(
     (part: string | undefined) => !/^[A-Za-z_][a-z_.-]{0,23}(?:\d\d?[a-z]?)?[/:]$/.test(part ?? ''),
   )
   return root + parts.slice(0, end === -1 ? undefined : end).join('')
+}
+
+/**
+ * Several second parts below one parent may be names, such as those of customers. The returned function cuts them off,
+ * except one that has more than half of the weight there.
+ */
+export function withoutNames(uses: readonly { prefix: string; weight: number }[]): (prefix: string) => string {
+  const kept = new Set<string>()
+  for (const below of Map.groupBy(uses, ({ prefix }) => parentOf(prefix)).values()) {
+    const total = sum(below, ({ weight }) => weight)
+    const parts = Map.groupBy(below, ({ prefix }) => prefix)
+    for (const [prefix, own] of parts)
+      if (parts.size <= 3 || sum(own, ({ weight }) => weight) > total / 2) kept.add(prefix)
+  }
+  return (prefix) => (kept.has(prefix) ? prefix : parentOf(prefix))
+}
+
+function parentOf(prefix: string): string {
+  return /^(?!\/registry\/).[^/:]*[/:]/.exec(prefix)?.[0] ?? prefix
 }

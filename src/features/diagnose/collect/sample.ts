@@ -58,9 +58,15 @@ function hostBetween(before: Counters, after: Counters): Omit<Sample, 'clients' 
     memoryBytes: 1024 * first(after, '/proc/meminfo', 'MemTotal:'),
     availableBytes: 1024 * first(after, '/proc/meminfo', 'MemAvailable:'),
     freeDiskBytes: blockBytes && blocks * blockBytes,
+    deviceBytes: after.has('device') ? Math.max(0, deviceBytes(after) - deviceBytes(before)) : undefined,
     etcd: after.has(`/proc/${pid}/stat`) ? memberBetween(before, after, pid) : undefined,
     programs: programsBetween(before, after, pid),
   }
+}
+
+function deviceBytes(counters: Counters): number {
+  const [, , readSectors = 0, , , , writtenSectors = 0] = numbers(counters, 'device')
+  return 512 * (readSectors + writtenSectors)
 }
 
 function memberBetween(before: Counters, after: Counters, pid: number): Sample['etcd'] {

@@ -3,7 +3,7 @@ import { shellFile } from '../../../base/shell-file.ts'
 import { BrokenMessage, Message } from '../../../etcd/kv/protobuf.ts'
 import { ranked, sum } from '../numbers.ts'
 import { walSchema, type Metrics, type Wal, type Writer } from '../recording.ts'
-import { prefixOf } from './prefix.ts'
+import { prefixOf, withoutNames } from './prefix.ts'
 import { readBytes, type Source } from './source.ts'
 
 const mostBytes = 4 * 2 ** 20
@@ -121,18 +121,13 @@ function stepsIn(transaction: Message, depth: number): Message[] {
 }
 
 function writersOf(entries: readonly Entry[]): Writer[] {
-  const groups = Map.groupBy(entries, ({ client, prefix }) => `${prefix} ${client}`)
-  // Many different second parts are names or IDs, not kinds of keys.
-  const topOf = (prefix: string): string => /^(?!\/registry\/).[^/:]*[/:]/.exec(prefix)?.[0] ?? prefix
-  const below = Map.groupBy(new Set([...groups.values()].map(([entry]) => entry?.prefix ?? '')), topOf)
-  const shown = (prefix = ''): string => ((below.get(topOf(prefix))?.length ?? 0) > 20 ? topOf(prefix) : prefix)
-  const merged = Map.groupBy(groups.values(), ([entry]) => `${shown(entry?.prefix)} ${entry?.client}`)
-  const writers = [...merged.values()].map((parts): Writer => {
-    const group = parts.flat()
+  const shown = withoutNames(entries.map(({ prefix, bytes }) => ({ prefix, weight: bytes })))
+  const groups = Map.groupBy(entries, ({ client, prefix }) => `${shown(prefix)} ${client}`)
+  const writers = [...groups.values()].map((group): Writer => {
     const keys = group.flatMap((entry) => entry.keys)
     return {
       client: plainWord(group[0]?.client ?? '') || undefined,
-      prefix: shown(group[0]?.prefix),
+      prefix: shown(group[0]?.prefix ?? ''),
       requests: group.length,
       bytes: sum(group, ({ bytes }) => bytes),
       puts: keys.length,

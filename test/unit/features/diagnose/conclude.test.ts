@@ -86,3 +86,29 @@ test('a host that was not read gives exit code 4, and no host at all 1', async (
     conclude({ ...recording, hosts: recording.hosts.map((host, at) => (at < count ? unread(host) : host)) })
   expect([0, 1, 3].map((count) => exitCodeOf(withUnread(count)))).toEqual([0, 4, 1])
 })
+
+test('a cause that was worse earlier is still ongoing', async () => {
+  const { findings } = conclude(
+    await withLog([[2, 100, 'slow-fsync', { tookMs: 4000 }], ...waited, [2, 3599, 'slow-fsync', { tookMs: 3000 }]]),
+  )
+  expect(findings).toMatchObject([{ code: 'disk-stall', occurrences: 2, ongoing: true }])
+})
+
+test('a period in the past gets no finding about the present', async () => {
+  const recording = await recorded('free-pages')
+  expect(found(recording)).toHaveLength(1)
+  expect(found({ ...recording, untilMs: recording.sampled.fromMs - 1000 })).toEqual([])
+})
+
+test('a program that works on another disk is not blamed', async () => {
+  const recording = await recorded('neighbour')
+  for (const { sample } of recording.hosts) if (sample !== undefined) sample.deviceBytes = sample.etcd?.writtenBytes
+  expect(found(recording)).toEqual(['disk-slow node2'])
+})
+
+test('a full database is in the headline, and its evidence names the last large writer', async () => {
+  const recording = await recorded('no-compaction')
+  const [finding] = conclude({ ...recording, isOutOfSpace: true }).findings
+  expect(finding?.message).toContain('NOSPACE')
+  expect(finding?.evidence.join()).toContain(recording.wal?.earlier[0]?.prefix)
+})

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { encode, type Field } from '../../../../src/etcd/kv/protobuf.ts'
 import { eventsInLine } from '../../../../src/features/diagnose/collect/log-lines.ts'
-import { prefixOf } from '../../../../src/features/diagnose/collect/prefix.ts'
+import { prefixOf, withoutNames } from '../../../../src/features/diagnose/collect/prefix.ts'
 import { addressIn } from '../../../../src/features/diagnose/collect/sockets.ts'
 import { eventsInEntry } from '../../../../src/features/diagnose/collect/system-lines.ts'
 import { writesIn } from '../../../../src/features/diagnose/collect/wal.ts'
@@ -15,9 +15,18 @@ test.each([
   ['session:8f3a91c2:user', 'session:'],
   ['/tokens/hunter', '/tokens/'],
   ['hunter', ''],
+  ['/logins/alice:x', '/logins/'],
   ['/\u001b[2J/a/b', '/'],
 ])('the key %j has the prefix %j', (key, prefix) => {
   expect(prefixOf(key)).toBe(prefix)
+})
+
+test('of many second parts, only one that dominates is kept', () => {
+  const uses = Object.entries({ alice: 1, bob: 1, carol: 1, drafts: 9 }).map(([name, weight]) => ({
+    prefix: `/shop/${name}/`,
+    weight,
+  }))
+  expect(uses.map(({ prefix }) => withoutNames(uses)(prefix))).toEqual(['/shop/', '/shop/', '/shop/', '/shop/drafts/'])
 })
 
 const journal = '2026-03-01T03:00:12.5+0000 node1 etcd[7]: '

@@ -25,13 +25,7 @@ const high = { bytesPerS: 1.5e6, writesPerS: 500 }
 
 function ofSample(facts: Facts): Suspect[] {
   const writers = facts.recording.wal?.now ?? []
-  const [writes, bytes] = [
-    rate(facts.newest, 'committed'),
-    perSecond(
-      facts,
-      sum(writers, (each) => each.bytes),
-    ),
-  ]
+  const [writes, bytes] = [rate(facts.newest, 'committed'), bytesNow(facts)]
   const [ofWrites, ofBytes] = [writes / high.writesPerS, bytes / high.bytesPerS]
   const pending = sum(facts.hosts, ({ before, after }) =>
     Math.min(before?.figures.pending ?? 0, after?.figures.pending ?? 0),
@@ -53,6 +47,11 @@ function ofSample(facts: Facts): Suspect[] {
     pending > 0 && `${pending} writes wait for their turn`,
   ]
   return [{ span: facts.now, hosts: [], certainty: 'certain', message, evidence }]
+}
+
+function bytesNow(facts: Facts): number {
+  const bytes = sum(facts.recording.wal?.now ?? [], (each) => each.bytes)
+  return perSecond(facts, bytes)
 }
 
 /** The log tells when a file of the WAL was full, and the revisions of slow writes. */
@@ -79,7 +78,7 @@ function ofLog(facts: Facts): Suspect[] {
   return bursts(fast).flatMap((span, at, all): Suspect[] => {
     const [writes, bytes] = [highest(span.items, (step) => step.writes), highest(span.items, (step) => step.bytes)]
     // A rate that is usual for this cluster explains nothing.
-    const isUsual = bytes === 0 && writes < 3 * rate(facts.newest, 'revision')
+    const isUsual = bytes <= 2 * bytesNow(facts) && writes < 3 * rate(facts.newest, 'revision')
     if (isUsual || (!facts.hurts(span) && bytes < 4 * high.bytesPerS)) return []
     const slow = during(facts.trouble, span).filter(({ operation }) => operation === 'write')
     const weighed = slow.map((sign) => ({ ...sign, count: sign.count * (bytes > 0 ? (sign.bytes ?? 0) : 1) }))

@@ -2,6 +2,7 @@ import { suggest } from '../../../../base/suggest.ts'
 import { historyGrows } from '../../../status/api.ts'
 import type { Cause } from '../../cause.ts'
 import type { Facts } from '../../facts.ts'
+import { writerText } from '../../load.ts'
 import { ratio } from '../../numbers.ts'
 import { spaceText } from '../../signs/space.ts'
 import { numberText } from '../../wording.ts'
@@ -9,6 +10,7 @@ import { numberText } from '../../wording.ts'
 export const compactionStopped: Cause = {
   finding: 'compaction-stopped',
   isLatent: true,
+  fillsQuota: true,
   victimOf: ['write-flood'],
   find(facts) {
     const figures = facts.newest?.after?.figures
@@ -23,17 +25,20 @@ export const compactionStopped: Cause = {
       !mayCompact && historyGrows({ history, dbSizeInUseBytes: inUseBytes, quotaBytes }, facts.now.toMs)
     const fillsQuota = history.revisions > 2 * keys && ratio(inUseBytes, quotaBytes) >= 0.5
     if (!hasStopped && !fillsQuota) return []
+    const { wal, isOutOfSpace } = facts.recording
+    const [top] = (isOutOfSpace ? wal?.earlier : wal?.now) ?? []
     const evidence = [
       `etcd keeps ${numberText(history.revisions)} revisions for ${numberText(keys)} keys`,
       compacted > 0 ? `the last compaction reached revision ${compacted} of ${revision}` : 'it was never compacted',
       spaceText(facts, figures),
+      top && `lately, ${writerText(top, 'has written most')}`,
     ]
     const message = `old revisions pile up, because they are ${hasStopped ? 'not compacted' : 'compacted too late'}`
     return [{ span: facts.now, hosts: [], certainty: 'likely', message, evidence }]
   },
   next: () => [
-    `set a short 'auto-compaction-retention', such as '1h', in the settings of the inventory, then run ${suggest`up`}`,
     `to free the space now: ${suggest`space --reclaim`}`,
+    `set a short 'auto-compaction-retention', such as '1h', in the settings of the inventory, then run ${suggest`up`}`,
   ],
 }
 

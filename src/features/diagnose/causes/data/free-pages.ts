@@ -6,6 +6,7 @@ import { spaceText } from '../../signs/space.ts'
 export const freePages: Cause = {
   finding: 'free-pages',
   isLatent: true,
+  fillsQuota: true,
   find(facts) {
     const bloated = facts.hosts.flatMap(({ name, after }) => {
       if (after === undefined) return []

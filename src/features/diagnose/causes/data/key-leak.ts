@@ -11,6 +11,7 @@ import { msText, numberText } from '../../wording.ts'
 export const keyLeak: Cause = {
   finding: 'key-leak',
   isLatent: true,
+  fillsQuota: true,
   victimOf: ['write-flood', 'leases-renewed', 'compaction-stopped'],
   find(facts) {
     const { newest, recording } = facts
@@ -26,7 +27,9 @@ export const keyLeak: Cause = {
         ? Infinity
         : (quotaBytes - inUseBytes) / (keysPerS * (100 + top.bytes / top.puts))
     // Ten seconds say little, so a small database must grow much faster than a large one.
-    const isGrowing = quotaBytes > 0 && leftS < (keys >= 10_000 || inUseBytes > quotaBytes / 4 ? 86_400 : 3600)
+    // In Kubernetes, each rollout adds keys for a moment.
+    const hasMany = keys >= 10_000 && top?.prefix.startsWith('/registry/') !== true
+    const isGrowing = quotaBytes > 0 && leftS < (hasMany || inUseBytes > quotaBytes / 4 ? 86_400 : 3600)
     const isFull = ratio(inUseBytes, quotaBytes) >= (recording.isOutOfSpace ? 0.5 : nearlyFull)
     if (!isGrowing && !isFull) return []
     const evidence = [

@@ -13,7 +13,9 @@ export const diskNeighbour: Cause = {
       const [program] = ranked(programs, ({ diskBytes }) => diskBytes)
       if (sample === undefined || program === undefined) return []
       const [other, own] = [program.diskBytes / sample.seconds, (sample.etcd?.writtenBytes ?? 0) / sample.seconds]
-      if (other < Math.max(200_000, 2 * own)) return []
+      // The counters of a program include all its disks.
+      const onThisDisk = Math.min(other, (sample.deviceBytes ?? Infinity) / sample.seconds - own)
+      if (onThisDisk < Math.max(200_000, 2 * own)) return []
       const rates = `${program.name} reads and writes ${bytesText(other)} a second, and etcd writes ${bytesText(own)}`
       const message = `${program.name} keeps the disk of ${name} busy`
       return [{ span: facts.now, hosts: [name], certainty: 'likely', message, evidence: [...evidence, rates] }]
