@@ -1,5 +1,4 @@
 /** What other features may import from this one. */
 export { backUpAfterRestore, type RestoredBy } from './after-restore.ts'
 export type { BackupsStatus } from './status/ages.ts'
-export { copiesIn } from '../past/api.ts'
 export { hashDatabase, testBeforeRestore, testRestore, type Tested } from './stored/test-restore.ts'

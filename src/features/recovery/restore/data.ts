@@ -10,8 +10,6 @@ import { judgeBackup } from '../on-hosts/judge-backup.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import type { SnapshotFacts } from './snapshot-fits.ts'
 
-export { readSnapshot }
-
 /** The data for a new cluster: a file on the controller, or one that stays on its host. */
 export type Data = SnapshotToRestore | HostData
 
