@@ -33,7 +33,10 @@ export async function readTarball(
     takeAll(),
     pipeline(createReadStream(path), createGunzip(), archive as unknown as NodeJS.WritableStream, { signal }),
   ])
-  for (const result of results) if (result.status === 'rejected') throw reworded(result.reason as Error)
+  const errors = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as Error] : []))
+  // If the archive fails before `take` begins to read, its entry only reports that it was destroyed.
+  const cause = errors.find(({ message }) => faults.some(([pattern]) => pattern.test(message))) ?? errors[0]
+  if (cause !== undefined) throw reworded(cause)
 }
 
 /** The errors of the library have no codes. */

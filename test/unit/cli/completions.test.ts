@@ -26,7 +26,10 @@ test.each([
     ['mutual', 'server'],
   ],
   [['tls', 'enable', '--mode', '=', 's'], ['server']],
-  [['up', '--allow'], ['--allow-downtime']],
+  [
+    ['up', '--allow'],
+    ['--allow-downtime', '--allow-old-password'],
+  ],
   [['up', 'inv'], []],
   [['up', '--unknown', ''], []],
   [['completion', 'z'], ['zsh']],

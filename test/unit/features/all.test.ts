@@ -6,9 +6,9 @@ import { allFeatures } from '../../../src/features/all.ts'
 
 const operations = allFeatures.flatMap((feature) => Object.keys(feature.operations ?? {}))
 
-test('the list has one feature for each directory', () => {
+test('the list has one feature for each directory, except past, which only other features use', () => {
   const entries = readdirSync(new URL('../../../src/features', import.meta.url), { withFileTypes: true })
-  expect(new Set(allFeatures).size).toBe(entries.filter((entry) => entry.isDirectory()).length)
+  expect(new Set(allFeatures).size).toBe(entries.filter((entry) => entry.isDirectory() && entry.name !== 'past').length)
 })
 
 test('each operation that a release records is declared once', () => {
