@@ -1,3 +1,4 @@
+import { traitsOf } from '../../engine/operation-traits.ts'
 import { failuresSurvived, quorumOf, type Voter } from '../../etcd/quorum.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { hasMemberData } from '../../observe/data/member-data.ts'
@@ -142,13 +143,16 @@ function quorumStatus(
   }
 }
 
-function driftStatus({ drift }: StatusReading, logins: readonly unknown[]): DriftStatus {
+function driftStatus({ drift, operation }: StatusReading, logins: readonly unknown[]): DriftStatus {
   if (logins.length > 0 && drift.kind === 'seen')
     return { notSeen: 'etcd-deploy cannot log in', changes: [], refused: [] }
   if (drift.kind === 'not-seen') return { notSeen: drift.why, changes: [], refused: [] }
   const changes = drift.changes.map(({ takesDown, host, what, why }) => {
     return { host, what, why, restarts: takesDown !== undefined }
   })
+  // A restore renames the data itself, and the advice for missing data would cancel it.
+  if (operation !== undefined && traitsOf(operation).formsNewCluster === true)
+    return { notSeen: null, changes, refused: [] }
   const refused = drift.refused.map(({ code, host, message, next }) => ({ code, host: host ?? null, message, next }))
   return { notSeen: null, changes, refused }
 }

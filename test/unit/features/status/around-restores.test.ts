@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { refusedError } from '../../../../src/base/errors.ts'
 import { recordedVoters } from '../../../../src/features/status/recorded-voters.ts'
 import type { StatusReading } from '../../../../src/features/status/reading.ts'
 import type { ReachedHost } from '../../../../src/observe/state.ts'
@@ -66,6 +67,11 @@ describe('during a restore', () => {
     const shown = text({ ...ended, isTooLateToAbort: await isTooLateToAbort(ended) })
     expect(shown).toMatch(/^✖ prod: no member runs, as snapshot restore --replace is unfinished\n[^]*finish it/)
     expect(shown).not.toMatch(/\bup\b|--abort/)
+  })
+
+  test('the data that it has renamed is not reported as gone', () => {
+    const refused = [refusedError({ host: 'node1', message: 'its data is gone', next: 'run down' })]
+    expect(text({ ...ended, drift: { kind: 'seen', changes: [], refused } })).not.toContain('run down')
   })
 
   test('that still runs, the only advice is to wait', () => {
