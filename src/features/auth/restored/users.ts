@@ -84,7 +84,10 @@ function keptError(user: string, password: Password): DeployError {
   return new DeployError({
     code: 'password-not-checked',
     message: `the user ${user} keeps the password that it had before the restore, which is not at hand: ${why}`,
-    next: howToSet(user, password),
+    next:
+      password.kind === 'keep'
+        ? howToSet(user, password)
+        : `its clients need nothing; to verify it afterwards, provide the present password and run: ${suggest`up`}`,
   })
 }
 

@@ -19,5 +19,11 @@ export function reportStored(emit: Emit, nodes: readonly string[], held: Holding
 export function warnOfObstacle({ emit }: { emit: Emit }, error: DeployError): void {
   const { message, next, ...rest } = warningOf(error)
   const lines = error.answered?.split('\n') ?? []
-  emit({ type: 'warning', ...rest, message: `only the local pki/ is used: ${message}`, next: [...lines, ...next] })
+  const caution = "until then, your inventory may be outdated, and a colleague's change may look like drift"
+  emit({
+    type: 'warning',
+    ...rest,
+    message: `only the local pki/ is used: ${message}`,
+    next: [...lines, ...next, caution],
+  })
 }
