@@ -1,4 +1,4 @@
-import { allowedByAll } from '../etcd/settings/allowed-names.ts'
+import { allowedByAll } from '../inventory/allowed-names.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { namesHost } from '../pki/names-host.ts'
 import { sansOf } from '../pki/sans.ts'

@@ -1,5 +1,5 @@
 import type { Secret } from '../base/secret.ts'
-import { featureFiles } from '../etcd/feature-files.ts'
+import { featureFiles } from '../deployed/feature-files.ts'
 import type { HostCluster, Node } from '../inventory/model.ts'
 import { bytesContent, textFile, type DesiredFile } from './file.ts'
 

@@ -2,7 +2,7 @@ import { usageError } from '../base/errors.ts'
 import type { Binaries } from '../binaries/get.ts'
 import type { Emit } from '../engine/events.ts'
 import { task } from '../engine/task.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import type { Architecture, BinarySource, Cluster } from '../inventory/model.ts'
 import type { DesiredFile } from './file.ts'
 

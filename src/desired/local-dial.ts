@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net'
 
-import { isLoopback, isWildcard, localClientAddress } from '../etcd/urls.ts'
+import { isLoopback, isWildcard, localClientAddress } from '../inventory/network/urls.ts'
 import type { Node } from '../inventory/model.ts'
 import { namesHost } from '../pki/names-host.ts'
 import type { Sans } from '../pki/sans.ts'

@@ -1,4 +1,4 @@
-import { allowedByAll } from '../etcd/settings/allowed-names.ts'
+import { allowedByAll } from '../inventory/allowed-names.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import type { WireCredentials } from '../observe/network/tls-endpoints.ts'
 import { memberLeafName } from './certificate-names.ts'

@@ -1,4 +1,4 @@
-import { isLoopback } from '../etcd/urls.ts'
+import { isLoopback } from '../inventory/network/urls.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import { isVacant } from '../observe/vacant-hosts.ts'

@@ -4,7 +4,7 @@ import type { DesiredFile } from './file.ts'
 import type { ObservedState, ReachedHost } from '../observe/state.ts'
 import type { SnapshotStatus } from '../etcd/snapshot/snapshot-status.ts'
 import type { Formation } from './formation.ts'
-import type { FeatureFiles } from '../etcd/feature-files.ts'
+import type { FeatureFiles } from '../deployed/feature-files.ts'
 import type { Secret } from '../base/secret.ts'
 import type { ThrowawayRoot } from '../pki/throwaway-root.ts'
 

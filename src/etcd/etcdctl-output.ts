@@ -2,7 +2,7 @@ import * as z from 'zod'
 
 import { plainWord } from '../base/plain-word.ts'
 import { reportedVersion } from './releases/reported-version.ts'
-import { isPlainUrl } from './urls.ts'
+import { isPlainUrl } from './reported-url.ts'
 
 /**
  * These functions parse the output of etcdctl 3.3 to 3.7. They return undefined for invalid output, and never throw.

@@ -1,4 +1,4 @@
-import { quoted } from './address.ts'
+import { quoted } from './network/address.ts'
 
 /** The name of etcd's own user and role, which may do everything. */
 export const root = 'root'

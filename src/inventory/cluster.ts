@@ -1,6 +1,6 @@
 import { checkSettings } from '../etcd/settings/settings.ts'
 import { checkVersion } from '../etcd/releases/versions.ts'
-import { canonicalAddress } from './address.ts'
+import { canonicalAddress } from './network/address.ts'
 import type {
   AuthOptions,
   BackupOptions,
@@ -13,7 +13,7 @@ import type {
 } from './define.ts'
 import { machineName } from './rules/deliveries.ts'
 import { intervalS, timeoutMs } from './duration.ts'
-import { endpoint } from './endpoint.ts'
+import { endpoint } from './network/endpoint.ts'
 import { parseJump } from './jump-text.ts'
 import { canonicalPath } from './paths/host-path.ts'
 import { localPath } from './paths/local-path.ts'

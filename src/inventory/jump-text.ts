@@ -1,4 +1,4 @@
-import { sshHostProblem } from './address.ts'
+import { sshHostProblem } from './network/address.ts'
 import { loginProblem } from './names.ts'
 
 export interface JumpText {

@@ -1,7 +1,7 @@
 import { usageError } from '../base/errors.ts'
-import { listensOf } from '../etcd/urls.ts'
-import { isAddress } from './address.ts'
-import { defaultListen } from './endpoint.ts'
+import { listensOf } from './network/urls.ts'
+import { isAddress } from './network/address.ts'
+import { defaultListen } from './network/endpoint.ts'
 import type { Endpoints, NodeName, PeerEndpoint, SshTarget } from './model.ts'
 
 /** A member whose address, DNS name or port changes. */

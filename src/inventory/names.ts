@@ -1,4 +1,4 @@
-import { quoted } from './address.ts'
+import { quoted } from './network/address.ts'
 
 /** Names of clusters, members and clients must be safe in etcd's flags, in certificates and in file names. */
 export function nameProblem(name: string): string | undefined {

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Settings } from '../etcd/settings/settings.ts'
-import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './address.ts'
+import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './network/address.ts'
 import { authNameProblem, keyProblem } from './auth-names.ts'
 import { intervalS, timeoutProblem } from './duration.ts'
 import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'

@@ -1,4 +1,4 @@
-import { canonicalAddress } from './address.ts'
+import { canonicalAddress } from './network/address.ts'
 import type { Cluster } from './model.ts'
 
 /** Finds old addresses that an edited inventory still contains, for example in comments, with their line numbers. */

@@ -1,6 +1,6 @@
 import { suggest } from '../base/suggest.ts'
 import type { Alarm } from '../etcd/etcdctl-output.ts'
-import { sudoEtcdctl } from '../etcd/service/sudo-etcdctl.ts'
+import { sudoEtcdctl } from '../deployed/service/sudo-etcdctl.ts'
 import type { Cluster } from '../inventory/model.ts'
 
 export interface AlarmedMember {

@@ -1,5 +1,5 @@
 import { plainWord } from '../base/plain-word.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { envValues } from '../etcd/settings/env-file.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { ReachedHost } from './state.ts'

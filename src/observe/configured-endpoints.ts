@@ -1,8 +1,8 @@
-import { listeningAt } from '../etcd/listening.ts'
-import { placeIn } from '../etcd/urls.ts'
+import { listeningAt } from '../inventory/network/listening.ts'
+import { placeIn } from '../etcd/reported-url.ts'
 import { envValues } from '../etcd/settings/env-file.ts'
-import { layoutOf } from '../etcd/layout.ts'
-import { canonicalAddress } from '../inventory/address.ts'
+import { layoutOf } from '../deployed/layout.ts'
+import { canonicalAddress } from '../inventory/network/address.ts'
 import type { Cluster, Endpoints } from '../inventory/model.ts'
 import type { ReachedHost } from './state.ts'
 

@@ -1,5 +1,5 @@
-import { layoutOf } from '../etcd/layout.ts'
-import { localClientUrl } from '../etcd/urls.ts'
+import { layoutOf } from '../deployed/layout.ts'
+import { localClientUrl } from '../inventory/network/urls.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 
 /** The arguments of use-member.sh, in their order. */

@@ -1,4 +1,4 @@
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { reachedHosts, type ObservedState } from './state.ts'
 

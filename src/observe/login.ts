@@ -1,4 +1,4 @@
-import { loginLayoutOf } from '../etcd/login/layout.ts'
+import { loginLayoutOf } from '../deployed/login/layout.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from './state.ts'
 

@@ -1,5 +1,5 @@
 import type { MemberEntry } from '../etcd/etcdctl-output.ts'
-import { formerPeerUrl, peerUrl } from '../etcd/urls.ts'
+import { formerPeerUrl, peerUrl } from '../inventory/network/urls.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 
 /** A sign that a member in etcd's list belongs to a node. `id` means that the node's host reports the member's ID. */

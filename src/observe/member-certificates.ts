@@ -1,4 +1,4 @@
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { readCertificates, type Certificate } from '../pki/certificate.ts'
 import { daysLeft, isDue } from '../pki/reissue.ts'
 import { followsLifetime } from './follows-lifetime.ts'

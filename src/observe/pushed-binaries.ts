@@ -1,4 +1,4 @@
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { reportedVersion } from '../etcd/releases/reported-version.ts'
 import type { Cluster } from '../inventory/model.ts'
 import type { ReachedHost } from './state.ts'

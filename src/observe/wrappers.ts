@@ -1,4 +1,4 @@
-import { possibleWrappers, wrapperFolders, wrapperPath } from '../etcd/layout.ts'
+import { possibleWrappers, wrapperFolders, wrapperPath } from '../deployed/layout.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { realPath, restrictionOf } from './disk/mount-options.ts'
 import { managedBy } from './foreign/ownership.ts'

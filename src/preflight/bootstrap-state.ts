@@ -1,7 +1,7 @@
 import { suggest } from '../base/suggest.ts'
 import { clusterTokenOn } from '../observe/cluster-token.ts'
 import { refusalOn, type Problem } from '../engine/problem.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'
 import { pathKey } from '../inventory/paths/path-key.ts'

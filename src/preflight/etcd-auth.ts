@@ -1,7 +1,7 @@
 import { exitCode, type ErrorFacts } from '../base/errors.ts'
 import { suggest } from '../base/suggest.ts'
 import { errorOn, type Problem } from '../engine/problem.ts'
-import { logsInByCertificate } from '../etcd/login/layout.ts'
+import { logsInByCertificate } from '../deployed/login/layout.ts'
 import type { Cluster, SecretSource } from '../inventory/model.ts'
 import { lacksLogin } from '../observe/login.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../observe/state.ts'

@@ -1,5 +1,5 @@
 import { refusalOn, type Problem } from '../engine/problem.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { otherOwnerOf, ownershipOf } from '../observe/foreign/ownership.ts'
 import { areInstalled } from '../desired/installed-binaries.ts'

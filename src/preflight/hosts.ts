@@ -16,7 +16,7 @@ import { settingsFitProblems } from './settings-fit.ts'
 import { recorderProblems, systemProblems } from './system.ts'
 import { spaceProblems } from './disk-space.ts'
 import { unreachableProblems } from './unreachable.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { formerConfigOf } from '../observe/foreign/ownership.ts'
 
 interface Purpose {

@@ -1,4 +1,4 @@
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { areInstalled } from '../desired/installed-binaries.ts'
 import { errorOn, type Problem } from '../engine/problem.ts'

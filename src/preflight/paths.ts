@@ -1,6 +1,6 @@
 import { suggest } from '../base/suggest.ts'
 import { errorOn, warningOn, refusalOn, type Problem } from '../engine/problem.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, Node, NodeName } from '../inventory/model.ts'
 import { pathKey } from '../inventory/paths/path-key.ts'

@@ -1,5 +1,5 @@
 import { errorOn, warningOn, type Problem } from '../engine/problem.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'
 import { pathKey } from '../inventory/paths/path-key.ts'

@@ -1,7 +1,7 @@
 import type { ErrorFacts } from '../base/errors.ts'
 import { warningOn, type Problem } from '../engine/problem.ts'
 import { envName } from '../etcd/settings/settings.ts'
-import { hiddenBy, type Hiding } from '../etcd/service/sandbox.ts'
+import { hiddenBy, type Hiding } from '../deployed/service/sandbox.ts'
 import { InventoryMistake } from '../inventory/mistake.ts'
 import type { Cluster, Node } from '../inventory/model.ts'
 import { addedLines } from '../observe/foreign/service-environment.ts'

@@ -68,7 +68,7 @@ export async function connectToMembers(
 ): Promise<ReadonlyMap<string, Connection>> {
   const connections = await connectToAll(cluster, places, connecting)
   if (cluster.auth?.root === undefined) return connections
-  const { lendingPasswords } = await import('./login/lending-hosts.ts')
+  const { lendingPasswords } = await import('../login/lending-hosts.ts')
   const ofNodes = new Map([...connections].filter(([host]) => cluster.nodes.some(({ name }) => name === host)))
   return new Map([...connections, ...lendingPasswords({ ...connecting, cluster, connections: ofNodes })])
 }

@@ -7,7 +7,7 @@ import { isSamePlace, type RecordedMember } from '../pki/state.ts'
 import { endedMembersOf, endedWarning } from '../preflight/members/ended.ts'
 import { closeAll } from './connect.ts'
 import type { Session } from './session.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { managedBy } from '../observe/foreign/ownership.ts'
 
 /**

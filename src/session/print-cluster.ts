@@ -1,5 +1,5 @@
 import type { Emit } from '../engine/events.ts'
-import { clientUrls } from '../etcd/urls.ts'
+import { clientUrls } from '../inventory/network/urls.ts'
 import type { Cluster } from '../inventory/model.ts'
 import { clusterAlarms } from '../observe/cluster-alarms.ts'
 import { activeAlarms } from '../observe/active-alarms.ts'

@@ -1,6 +1,6 @@
 import { suggest } from '../base/suggest.ts'
 import type { DesiredState, EtcdChange } from '../desired/state.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { quorumOf } from '../etcd/quorum.ts'
 import type { Cluster, Node, NodeName } from '../inventory/model.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'

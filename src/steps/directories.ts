@@ -1,5 +1,5 @@
-import { layoutOf } from '../etcd/layout.ts'
-import { marksAsRoot } from '../etcd/service/unit.ts'
+import { layoutOf } from '../deployed/layout.ts'
+import { marksAsRoot } from '../deployed/service/unit.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../inventory/model.ts'
 import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '../observe/state.ts'

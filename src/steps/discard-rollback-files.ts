@@ -1,5 +1,5 @@
 import { envValues } from '../etcd/settings/env-file.ts'
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { shellFile } from '../base/shell-file.ts'
 import { isHealthy } from '../observe/members.ts'
 import { differencesBetween, runsReplacedBinary } from '../desired/compare-process.ts'

@@ -1,6 +1,6 @@
-import { layoutOf } from '../etcd/layout.ts'
+import { layoutOf } from '../deployed/layout.ts'
 import { differing, putFiles, textFile, withInstalled, type DesiredFile } from '../desired/file.ts'
-import { isUntouched } from '../observe/found/as-found.ts'
+import { isUntouched } from '../observe/foreign/as-found.ts'
 import { isHealthy } from '../observe/members.ts'
 import { reached, reachedHosts, withHost, type ObservedFormedMarker, type ReachedHost } from '../observe/state.ts'
 import type { DesiredMember, DesiredState, EtcdStep } from '../desired/state.ts'

@@ -1,5 +1,5 @@
 import { idsOfNewCluster } from '../etcd/member-ids.ts'
-import { peerUrl } from '../etcd/urls.ts'
+import { peerUrl } from '../inventory/network/urls.ts'
 import type { Script } from '../host/host.ts'
 import { clusterOn } from '../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName } from '../inventory/model.ts'

@@ -6,10 +6,12 @@ export interface Layer {
   packages?: readonly string[]
 }
 
-const subjects = ['etcd', 'pki', 'inventory']
+const subjects = ['etcd', 'pki', 'inventory', 'deployed']
 const upToObserve = [...subjects, 'engine', 'observe']
 const upToDesired = [...upToObserve, 'binaries', 'desired']
 const upToUi = [...upToDesired, 'preflight', 'steps', 'ui', 'host/connect.ts', 'host/attempts.ts']
+const upToSession = [...upToUi, 'found', 'transfer', 'snapshots', 'login', 'session']
+const session = 'session/session.ts'
 const host = 'host/host.ts'
 const model = 'inventory/model.ts'
 const state = 'state/state.ts'
@@ -21,8 +23,12 @@ export const layers: Readonly<Record<string, Layer>> = {
   'index.ts': { imports: ['api', 'features', 'steps', ...upToDesired], types: [host] },
   api:        { imports: ['features', 'steps', ...upToDesired], types: [host] },
   cli:        { imports: ['features/all.ts', 'session', 'ui', 'inventory/load.ts'], types: ['features'], packages: [commander] },
-  features:   { imports: ['../playbooks', 'session', 'transfer', ...upToUi], types: [host, state], packages: [commander, 'age-encryption', 'bcryptjs', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', 'zxcvbn'] },
-  session:    { imports: [state, 'transfer', ...upToUi], types: [host], packages: [commander, 'p-limit', 'zod'] },
+  features:   { imports: ['../playbooks', 'editing', ...upToSession], types: [host, state], packages: [commander, 'age-encryption', 'bcryptjs', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', 'zxcvbn'] },
+  editing:    { imports: upToSession, types: [host] },
+  session:    { imports: [state, ...upToSession], types: [host, 'editing/edit.ts'], packages: [commander, 'p-limit', 'zod'] },
+  login:      { imports: upToUi, types: [host, session], packages: ['zod'] },
+  snapshots:  { imports: [...upToUi, 'found', 'transfer'], types: [host] },
+  found:      { imports: upToDesired, types: [host], packages: ['yaml', 'zod'] },
   transfer:   { imports: [...upToObserve, 'ui/units.ts'], types: [host] },
   ui:         { imports: ['engine/command-traits.ts'], types: ['engine/events.ts', model], packages: ['chalk', 'get-east-asian-width', 'listr2'] },
   preflight:  { imports: upToDesired, types: [host, state] },
@@ -31,8 +37,9 @@ export const layers: Readonly<Record<string, Layer>> = {
   observe:    { imports: [...subjects, 'engine'], types: [host], packages: ['yaml', 'zod'] },
   state:      { imports: ['pki', 'engine/operation.ts'], types: [model] },
   engine:     { types: [host], packages: ['p-limit'] },
+  deployed:   { imports: ['etcd', 'inventory/network'], types: [model] },
   inventory:  { imports: ['etcd', 'pki/sans.ts'], packages: ['@babel/parser', '@babel/types', 'cosmiconfig', 'zod'] },
-  etcd:       { types: [model], packages: ['zod'] },
+  etcd:       { packages: ['zod'] },
   pki:        { types: [model], packages: ['@peculiar/x509', 'node-forge', 'reflect-metadata'] },
   binaries:   { types: [model], packages: ['tar-stream', 'undici'] },
   host:       { types: [model], packages: ['p-limit', 'ssh2'] },

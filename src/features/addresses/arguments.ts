@@ -2,10 +2,10 @@ import { readFileSync, statSync } from 'node:fs'
 
 import { DeployError, usageError } from '../../base/errors.ts'
 import { suggest } from '../../base/suggest.ts'
-import { addressProblem, canonicalAddress } from '../../inventory/address.ts'
+import { addressProblem, canonicalAddress } from '../../inventory/network/address.ts'
 import type { Cluster, Endpoints, Node, NodeName } from '../../inventory/model.ts'
 import { addressesOf, endpoints, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
-import { nodeNamed } from '../../session/inventory/find-node.ts'
+import { nodeNamed } from '../../inventory/find-node.ts'
 import { decodeText } from '../../base/text-file.ts'
 
 export interface AddressArguments {

@@ -1,4 +1,4 @@
-import { isLoopback, isWildcard } from '../../etcd/urls.ts'
+import { isLoopback, isWildcard } from '../../inventory/network/urls.ts'
 import { addressesOf, endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '../../inventory/move.ts'
 import type { Unconfirmed } from '../../session/operation/claims.ts'
 import type { Session } from '../../session/session.ts'

@@ -2,10 +2,10 @@ import { moveEdits } from '../../inventory/source/move-edits.ts'
 import { editInventory, type InventoryEdit } from '../../inventory/source/edit.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { sameEndpoints, type Move } from '../../inventory/move.ts'
-import { editInventoryFile, type Editing } from '../../session/inventory/edit.ts'
+import { editInventoryFile, type Editing } from '../../editing/edit.ts'
 import { readText } from '../../base/text-file.ts'
 import type { Session } from '../../session/session.ts'
-import { afterEdits, declaredValues } from '../../session/inventory/validate-edits.ts'
+import { afterEdits, declaredValues } from '../../editing/validate-edits.ts'
 import { turnedRound } from './change-line.ts'
 
 /**

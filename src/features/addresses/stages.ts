@@ -1,6 +1,6 @@
 import { nextWave } from '../../engine/plan.ts'
 import type { Stage, Step } from '../../engine/playbook.ts'
-import { peerUrl } from '../../etcd/urls.ts'
+import { peerUrl } from '../../inventory/network/urls.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import type { Move } from '../../inventory/move.ts'
 import { isHealthy, memberOfNode } from '../../observe/members.ts'

@@ -1,5 +1,5 @@
 import { suggest } from '../../base/suggest.ts'
-import { peerUrl } from '../../etcd/urls.ts'
+import { peerUrl } from '../../inventory/network/urls.ts'
 import type { Node } from '../../inventory/model.ts'
 import { isKnownAtNew, listensAtNew } from './stages.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'

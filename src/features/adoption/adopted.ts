@@ -1,8 +1,8 @@
 import { unitName, type Starter } from '../../etcd/found-member.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
+import { isPlainUrl } from '../../etcd/reported-url.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { ReachedHost } from '../../observe/state.ts'
-import { isPlainUrl } from '../../etcd/urls.ts'
 import { parseJson, values as is } from '../../observe/parse/values.ts'
 
 /** The record of a conversion, which its host keeps for `adopt --revert`. */

@@ -1,6 +1,6 @@
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
-import { heldData } from '../../observe/found/held-data.ts'
+import { heldData } from '../../observe/foreign/held-data.ts'
 import type { ObservedHost } from '../../observe/state.ts'
 import type { ClusterChange } from '../../session/stages/cluster-change.ts'
 

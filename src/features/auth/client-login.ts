@@ -1,4 +1,4 @@
-import { logsInByCertificate } from '../../etcd/login/layout.ts'
+import { logsInByCertificate } from '../../deployed/login/layout.ts'
 import { isSince } from '../../etcd/settings/flags.ts'
 import { root } from '../../inventory/auth-names.ts'
 import type { Auth, Cluster } from '../../inventory/model.ts'

@@ -3,7 +3,7 @@ import { suggest } from '../../base/suggest.ts'
 import { isHealthy, isLeader } from '../../observe/members.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { Session } from '../../session/session.ts'
-import type { BeforeChange } from '../../session/snapshot/before-change.ts'
+import type { BeforeChange } from '../../session/operation/snapshot-before.ts'
 import { saveOn } from './now.ts'
 import { readBackups, type BackupJson } from '../past/api.ts'
 

@@ -1,7 +1,7 @@
 import { shellFile } from '../../base/shell-file.ts'
 import { observe } from '../../engine/observe.ts'
 import type { HostReading, Probe } from '../../engine/playbook.ts'
-import { isLoopback } from '../../etcd/urls.ts'
+import { isLoopback } from '../../inventory/network/urls.ts'
 import { commandTimeout } from '../../inventory/timeouts.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import type { ObserveContext } from '../../observe/hosts.ts'

@@ -1,5 +1,5 @@
 import { suggest } from '../../base/suggest.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import {
   certificatePath,
   certificatesOnDisk,

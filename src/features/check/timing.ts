@@ -4,7 +4,7 @@ import type { Cluster } from '../../inventory/model.ts'
 import { editInventory, type Edited, type InventoryEdit } from '../../inventory/source/edit.ts'
 import { valueOf, whereWritten } from '../../inventory/source/find-value.ts'
 import { syntaxOf } from '../../inventory/source/syntax.ts'
-import { changeInventoryFile, type Editing } from '../../session/inventory/edit.ts'
+import { changeInventoryFile, type Editing } from '../../editing/edit.ts'
 import type { Timing } from './model.ts'
 
 /**

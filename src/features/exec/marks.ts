@@ -1,7 +1,7 @@
 import type { EtcdChange } from '../../desired/state.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Probe } from '../../engine/playbook.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { turnOf } from '../../observe/members.ts'
 import { answerOf, ownProbe } from '../../observe/probe/answers.ts'

@@ -1,5 +1,5 @@
 import { usableClients } from '../../desired/revoked-clients.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { certificatesOnDisk } from '../../observe/member-certificates.ts'
 import type { Certificate } from '../../pki/certificate.ts'

@@ -1,5 +1,5 @@
 import { nextWave } from '../../engine/plan.ts'
-import { outsideClientUrls, peerUrl } from '../../etcd/urls.ts'
+import { outsideClientUrls, peerUrl } from '../../inventory/network/urls.ts'
 import { minorSeries } from '../../etcd/releases/versions.ts'
 import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'

@@ -1,4 +1,4 @@
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import { hasMemberData } from '../../observe/data/member-data.ts'
 import { entryOf, newMember, knowsMembers } from './add-steps.ts'

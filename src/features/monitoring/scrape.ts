@@ -1,4 +1,5 @@
-import { outsideClientUrls, isLoopback, isWildcard, placeIn, placeText } from '../../etcd/urls.ts'
+import { placeIn } from '../../etcd/reported-url.ts'
+import { outsideClientUrls, isLoopback, isWildcard, placeText } from '../../inventory/network/urls.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 
 export interface Target {

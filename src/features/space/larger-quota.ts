@@ -6,7 +6,7 @@ import { editInventory, type Edited, type InventoryEdit } from '../../inventory/
 import { valueOf, whereWritten } from '../../inventory/source/find-value.ts'
 import { syntaxOf } from '../../inventory/source/syntax.ts'
 import { confirmedOr } from '../../session/confirm.ts'
-import { changeInventoryFile } from '../../session/inventory/edit.ts'
+import { changeInventoryFile } from '../../editing/edit.ts'
 import type { Session } from '../../session/session.ts'
 import { bytesText } from '../../ui/units.ts'
 import { isFull, isTight, type Database } from './databases.ts'

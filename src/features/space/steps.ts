@@ -1,7 +1,7 @@
 import { suggest } from '../../base/suggest.ts'
 import { withoutAlarms } from '../../observe/active-alarms.ts'
 import type { EtcdChange, EtcdStep } from '../../desired/state.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { atLeast } from '../../etcd/releases/versions.ts'
 import { failuresSurvived } from '../../etcd/quorum.ts'
 import { nearlyFull } from '../../etcd/quota.ts'

@@ -1,6 +1,6 @@
 import { suggest } from '../../base/suggest.ts'
 import { refusal, refusalOn, warningOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { needsDowngrade, needsFreshSnapshots, refuseStep } from '../../etcd/releases/upgrade-rules.ts'
 import { compareVersions, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster } from '../../inventory/model.ts'

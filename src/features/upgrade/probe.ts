@@ -1,5 +1,5 @@
 import type { ProbeOutput } from '../../engine/playbook.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { reportedVersion } from '../../etcd/releases/reported-version.ts'
 import { minorSeries } from '../../etcd/releases/versions.ts'
 import type { HostCluster } from '../../inventory/model.ts'

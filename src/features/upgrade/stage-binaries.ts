@@ -1,4 +1,4 @@
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { DesiredFile } from '../../desired/file.ts'
 import type { EtcdStep } from '../../desired/state.ts'
 import type { Cluster } from '../../inventory/model.ts'

@@ -1,6 +1,6 @@
 import { suggest } from '../../base/suggest.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { atLeast, minorSeries, sameSeries } from '../../etcd/releases/versions.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { pushed } from '../../steps/binaries.ts'

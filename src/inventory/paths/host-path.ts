@@ -1,4 +1,4 @@
-import { quoted } from '../address.ts'
+import { quoted } from '../network/address.ts'
 
 /**
  * Returns why a path on the hosts is not allowed, or undefined. Paths are written to the systemd unit, to a shell

@@ -1,5 +1,5 @@
 import { isAbsolute, join, resolve } from 'node:path'
-import { quoted } from '../address.ts'
+import { quoted } from '../network/address.ts'
 
 /** Returns why a path on the controller is invalid, or undefined. */
 export function localPathProblem(path: string): string | undefined {

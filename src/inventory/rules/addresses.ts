@@ -1,4 +1,4 @@
-import { canonicalAddress } from '../address.ts'
+import { canonicalAddress } from '../network/address.ts'
 import type { Inventory } from '../define.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
 import type { Partly } from '../partly.ts'

@@ -1,5 +1,5 @@
 import { nearest } from '../../base/nearest.ts'
-import { quoted } from '../address.ts'
+import { quoted } from '../network/address.ts'
 import { accesses, root } from '../auth-names.ts'
 import type { AuthOptions, Inventory } from '../define.ts'
 import { pathText, type InventoryProblem } from '../mistakes/describe.ts'

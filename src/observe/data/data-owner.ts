@@ -1,4 +1,4 @@
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { HostCluster } from '../../inventory/model.ts'
 import { ownershipOf } from '../foreign/ownership.ts'
 import type { ReachedHost } from '../state.ts'

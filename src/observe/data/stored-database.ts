@@ -1,5 +1,5 @@
 import { envValues } from '../../etcd/settings/env-file.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { isAtQuota, notableBytes, quotaOf } from '../../etcd/quota.ts'
 import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'

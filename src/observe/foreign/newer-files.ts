@@ -1,5 +1,5 @@
-import { layoutOf } from '../../etcd/layout.ts'
-import { thisWriter, writerOf, type Writer } from '../../etcd/service/written-by.ts'
+import { layoutOf } from '../../deployed/layout.ts'
+import { thisWriter, writerOf, type Writer } from '../../deployed/service/written-by.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { reachedHosts, type ObservedState } from '../state.ts'
 

@@ -1,7 +1,7 @@
 import { refusalOn, type Problem } from '../../engine/problem.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
-import { heldData, nameOf } from '../found/held-data.ts'
+import { heldData, nameOf } from './held-data.ts'
 import { takeOver } from './traces.ts'
 import type { ReachedHost } from '../state.ts'
 import { takenPorts } from '../network/port-conflicts.ts'

@@ -1,6 +1,6 @@
 import { envValues } from '../../etcd/settings/env-file.ts'
 import { hasMemberData } from '../data/member-data.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { Cluster, HostCluster } from '../../inventory/model.ts'
 import type { ReachedHost } from '../state.ts'
 import { plainPath } from '../../base/plain-word.ts'

@@ -1,4 +1,4 @@
-import { serviceLines, variablesOf, type UnitLine } from '../../etcd/service/unit-lines.ts'
+import { serviceLines, variablesOf, type UnitLine } from '../../deployed/service/unit-lines.ts'
 import { envValues } from '../../etcd/settings/env-file.ts'
 import type { AddedToService, ObservedProcess } from '../state.ts'
 

@@ -1,8 +1,8 @@
 import { suggestAsIs } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
-import { checkConverted } from '../found/held-data.ts'
+import { checkConverted } from './held-data.ts'
 import { ownershipOf } from './ownership.ts'
 import type { ReachedHost } from '../state.ts'
 

@@ -1,4 +1,4 @@
-import { listenersOf, type Listener } from '../../etcd/listeners.ts'
+import { listenersOf, type Listener } from '../../inventory/network/listeners.ts'
 import type { Endpoints, Node } from '../../inventory/model.ts'
 import type { ObservedSocket } from '../state.ts'
 

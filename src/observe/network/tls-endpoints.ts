@@ -1,4 +1,4 @@
-import { localClientAddress } from '../../etcd/urls.ts'
+import { localClientAddress } from '../../inventory/network/urls.ts'
 import { once } from 'node:events'
 import { connect as connectTcp } from 'node:net'
 import type { Duplex } from 'node:stream'

@@ -2,7 +2,7 @@ import * as z from 'zod'
 
 import { plainWord } from '../../base/plain-word.ts'
 import { reportedVersion } from '../../etcd/releases/reported-version.ts'
-import { addressProblem, listenProblem } from '../../inventory/address.ts'
+import { addressProblem, listenProblem } from '../../inventory/network/address.ts'
 import { nameProblem } from '../../inventory/names.ts'
 
 const matching = (pattern: RegExp) => z.string().regex(pattern)

@@ -1,8 +1,8 @@
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../inventory/model.ts'
 import type { Probe } from '../../engine/playbook.ts'
-import { layoutOf, possibleWrappers } from '../../etcd/layout.ts'
-import { listenersOf } from '../../etcd/listeners.ts'
+import { layoutOf, possibleWrappers } from '../../deployed/layout.ts'
+import { listenersOf } from '../../inventory/network/listeners.ts'
 import { atLeast } from '../../etcd/releases/versions.ts'
 import { databaseFile, reclaimedMark } from '../data/stored-database.ts'
 import { logDirOf } from '../data/v2-keys.ts'
@@ -10,8 +10,8 @@ import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
 import type { ObservedHost, ReachedHost } from '../state.ts'
 import { shellFile } from '../../base/shell-file.ts'
-import { featureFiles, pathsOf, type FeatureFile } from '../../etcd/feature-files.ts'
-import { loginLayoutOf } from '../../etcd/login/layout.ts'
+import { featureFiles, pathsOf, type FeatureFile } from '../../deployed/feature-files.ts'
+import { loginLayoutOf } from '../../deployed/login/layout.ts'
 
 /** Files whose text is read; of the others, only the SHA-256. */
 function textFiles(cluster: Cluster): string[] {

@@ -1,5 +1,5 @@
 import type { Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { crlSignedBy } from '../../pki/revocation/crl.ts'
 import { readCrl, type Crl } from '../../pki/revocation/read-crl.ts'

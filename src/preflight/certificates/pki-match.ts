@@ -1,7 +1,7 @@
 import type { Headline } from '../../base/errors.ts'
 import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { isSameCa, readCertificates, signedBy, type Certificate } from '../../pki/certificate.ts'

@@ -1,6 +1,6 @@
 import { suggest } from '../../base/suggest.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { walDirOf } from '../../etcd/layout.ts'
+import { walDirOf } from '../../deployed/layout.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
 import { dataFolders } from '../../inventory/paths/data-folders.ts'

@@ -1,12 +1,12 @@
 import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, HostCluster, NodeName } from '../../inventory/model.ts'
 import { pathKey } from '../../inventory/paths/path-key.ts'
 import { checkDataPathsOn } from './elsewhere.ts'
 import { checkForeignTraces } from '../../observe/foreign/traces.ts'
 import { dataOwnershipOf, otherOwnerOf } from '../../observe/foreign/ownership.ts'
-import { checkConverted, heldData, nameOf } from '../../observe/found/held-data.ts'
+import { checkConverted, heldData, nameOf } from '../../observe/foreign/held-data.ts'
 import type { ReachedHost } from '../../observe/state.ts'
 
 /**

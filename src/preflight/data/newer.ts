@@ -1,7 +1,7 @@
 import { suggest } from '../../base/suggest.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import { refusalOn, type Problem } from '../../engine/problem.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import { atLeast } from '../../etcd/releases/versions.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'

@@ -1,7 +1,7 @@
 import { suggest } from '../../base/suggest.ts'
-import { placeIn } from '../../etcd/urls.ts'
 import { quorumOf } from '../../etcd/quorum.ts'
 import type { MemberEntry } from '../../etcd/etcdctl-output.ts'
+import { placeIn } from '../../etcd/reported-url.ts'
 import type { Cluster } from '../../inventory/model.ts'
 import { nodeEntry } from '../../inventory/source/node-entry.ts'
 import { isHealthy, matchedMembers, memberList, nameOf } from '../../observe/members.ts'

@@ -1,6 +1,6 @@
 import type { Intent } from '../../engine/intent.ts'
 import { finishCommand, type OperationRecord } from '../../engine/operation.ts'
-import { layoutOf } from '../../etcd/layout.ts'
+import { layoutOf } from '../../deployed/layout.ts'
 import type { NodeName, SshTarget } from '../../inventory/model.ts'
 import type { LocalCluster } from '../load-cluster.ts'
 import type { Session } from '../session.ts'

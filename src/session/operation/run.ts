@@ -24,7 +24,7 @@ import {
   snapshotBeforeChange,
   type BeforeChange,
   type SnapshotFlags,
-} from '../snapshot/before-change.ts'
+} from './snapshot-before.ts'
 import type { Progress } from './recorded.ts'
 import { traitsOf } from '../../engine/operation-traits.ts'
 import { refuseWithoutLogin } from '../../preflight/etcd-auth.ts'

@@ -3,13 +3,13 @@ import type { RemovedMember, DesiredSnapshot, StageTarget } from '../../desired/
 import type { Emit } from '../../engine/events.ts'
 import type { OperationRecord } from '../../engine/operation.ts'
 import type { Cluster, NodeName, RevealSecret } from '../../inventory/model.ts'
-import type { FeatureFiles } from '../../etcd/feature-files.ts'
+import type { FeatureFiles } from '../../deployed/feature-files.ts'
 import type { CaChange } from '../../desired/cluster-pki.ts'
 import type { BroughtBinaries } from '../../desired/fetch-binaries.ts'
 import type { Problem } from '../../engine/problem.ts'
 import type { ProbeOf } from '../../observe/probe/parsed.ts'
 import type { ObservedHost, ObservedState } from '../../observe/state.ts'
-import type { DesiredLogin } from '../login/desired-login.ts'
+import type { DesiredLogin } from '../../login/desired-login.ts'
 
 /** How a command changes the cluster, if not as `up` does. */
 export interface ClusterChange {

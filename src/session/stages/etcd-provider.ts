@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 
 import type { HostReading, Probe, Preparation, Provider } from '../../engine/playbook.ts'
 import type { Problem } from '../../engine/problem.ts'
-import { needsPassword } from '../../etcd/login/layout.ts'
+import { needsPassword } from '../../deployed/login/layout.ts'
 import { guard } from '../../preflight/quorum/restart.ts'
 import { clusterOn } from '../../inventory/paths/cluster-on.ts'
 import type { Cluster, NodeName, Node } from '../../inventory/model.ts'
@@ -13,7 +13,7 @@ import type { PkiStore } from '../../pki/store.ts'
 import { ClusterPki } from '../../desired/cluster-pki.ts'
 import { bringBinaries, type BroughtBinaries } from '../../desired/fetch-binaries.ts'
 import { etcdProbe, hostProbe, peersProbe } from '../../observe/probe/host.ts'
-import { asFound } from '../../observe/found/as-found.ts'
+import { asFound } from '../../observe/foreign/as-found.ts'
 import { readHost } from '../../observe/parse/host.ts'
 import { reachedHosts, type ObservedState } from '../../observe/state.ts'
 import type { ClusterChange, ProviderOptions } from './cluster-change.ts'
@@ -232,7 +232,7 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
     reveal: session.reveal,
     login:
       needsPassword(cluster) && change.may !== 'restart'
-        ? (await import('../login/desired-login.ts')).desiredLogin(session, {
+        ? (await import('../../login/desired-login.ts')).desiredLogin(session, {
             isRestore: change.restores !== undefined,
           })
         : undefined,

@@ -8,7 +8,7 @@ import type { ClusterChange } from './cluster-change.ts'
 import { refuseReplacedSecrets } from './replaced-secrets.ts'
 import type { Session } from '../session.ts'
 import type { Secret } from '../../base/secret.ts'
-import { featureFiles, type FeatureFiles } from '../../etcd/feature-files.ts'
+import { featureFiles, type FeatureFiles } from '../../deployed/feature-files.ts'
 import type { Cluster, RevealSecret } from '../../inventory/model.ts'
 
 export type Inputs = NonNullable<ClusterChange['uses']>

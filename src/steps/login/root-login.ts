@@ -1,14 +1,14 @@
 import { shellFile } from '../../base/shell-file.ts'
 import { bytesContent, differing, putFiles, textFile, type DesiredFile } from '../../desired/file.ts'
 import type { DesiredState, EtcdChange, EtcdStep } from '../../desired/state.ts'
-import { loginLayoutOf, needsPassword } from '../../etcd/login/layout.ts'
-import { loginProgram } from '../../etcd/login/program.ts'
+import { loginLayoutOf, needsPassword } from '../../deployed/login/layout.ts'
+import { loginProgram } from '../../deployed/login/program.ts'
 import type { Cluster, NodeName } from '../../inventory/model.ts'
 import { acceptedPassword, isOpen, takesCertificateLogin } from '../../observe/login.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../../observe/state.ts'
 import { hostChange, without, type HostChange } from '../host-change.ts'
 import { memberAccess } from '../../observe/etcdctl-shell.ts'
-import { isUntouched } from '../../observe/found/as-found.ts'
+import { isUntouched } from '../../observe/foreign/as-found.ts'
 
 /** Installs the password of root and the program that logs in with it. Removes both once no member needs them. */
 export const rootLogin: EtcdStep = {

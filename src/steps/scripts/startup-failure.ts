@@ -1,7 +1,7 @@
 import type { ErrorFacts } from '../../base/errors.ts'
 import { suggest } from '../../base/suggest.ts'
 import { scriptFailure } from '../../engine/script-failure.ts'
-import { diagnose, type Diagnosis } from '../../etcd/service/diagnosis.ts'
+import { diagnose, type Diagnosis } from '../../deployed/service/diagnosis.ts'
 import type { Cluster, Node, NodeName } from '../../inventory/model.ts'
 import { addressOf } from '../../observe/network/peer-connections.ts'
 

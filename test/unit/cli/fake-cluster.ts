@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import type { Connection, Host, Script } from '../../../src/host/host.ts'
 import { etcdProbe, hostProbe } from '../../../src/observe/probe/host.ts'

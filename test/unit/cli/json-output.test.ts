@@ -14,7 +14,7 @@ import { FakeCluster } from './fake-cluster.ts'
 import { inventoryFile, localHost, toldBy } from './local-hosts.ts'
 
 vi.mock('../../../src/host/connect.ts')
-vi.mock('../../../src/session/snapshot/take.ts', () => ({
+vi.mock('../../../src/snapshots/take.ts', () => ({
   takeSnapshot: (_: unknown, file: string) =>
     Promise.resolve({ file, member: 'node1', revision: undefined, sizeBytes: 1, sha256: '0' }),
 }))

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { deployedUnit } from '../../../src/etcd/service/deployed-unit.ts'
+import { deployedUnit } from '../../../src/deployed/service/deployed-unit.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { cluster } from '../observe/samples.ts'
 import { clusterOn } from '../../../src/inventory/paths/cluster-on.ts'

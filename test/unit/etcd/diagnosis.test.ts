@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { diagnose } from '../../../src/etcd/service/diagnosis.ts'
+import { diagnose } from '../../../src/deployed/service/diagnosis.ts'
 
 // Messages of etcd 3.3 to 3.7, systemd and the data check in the unit.
 describe('the cause of a failed start', () => {

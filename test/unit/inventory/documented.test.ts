@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { allPlaces } from '../../../src/inventory/schema-keys.ts'
 import { minimal, resolved } from './samples.ts'

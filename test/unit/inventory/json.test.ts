@@ -8,7 +8,7 @@ import type { RunEvent } from '../../../src/engine/events.ts'
 import type { DeployErrors } from '../../../src/base/errors.ts'
 import { loadInventory, openInventory } from '../../../src/inventory/load.ts'
 import { linesOf } from '../../../src/inventory/source/line-of.ts'
-import { editInventoryFile } from '../../../src/session/inventory/edit.ts'
+import { editInventoryFile } from '../../../src/editing/edit.ts'
 import { minimal, withNode } from './samples.ts'
 
 let folder: string

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { targetProblems } from '../../../src/observe/identity.ts'
 import { membershipProblems } from '../../../src/preflight/members/membership.ts'

@@ -1,5 +1,5 @@
 import type { EndpointStatus, MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
-import { peerUrl } from '../../../src/etcd/urls.ts'
+import { peerUrl } from '../../../src/inventory/network/urls.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { HostSilent } from '../../../src/base/errors.ts'
 import type { MemberMetrics } from '../../../src/etcd/metrics.ts'

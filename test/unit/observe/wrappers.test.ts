@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { onceInstalled, textFile } from '../../../src/desired/file.ts'
-import { managedHeader } from '../../../src/etcd/service/unit.ts'
+import { managedHeader } from '../../../src/deployed/service/unit.ts'
 import type { ReachedHost } from '../../../src/observe/state.ts'
 import { wrapperPlaces } from '../../../src/observe/wrappers.ts'
 import { cluster, host } from './samples.ts'

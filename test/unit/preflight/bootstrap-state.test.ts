@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import { decideFormation } from '../../../src/preflight/bootstrap-state.ts'
 import type { ObservedFile, ReachedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import type { Problem } from '../../../src/engine/problem.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import { preflight } from '../../../src/preflight/hosts.ts'

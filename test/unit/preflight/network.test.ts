@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
-import { managedHeader } from '../../../src/etcd/service/unit.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
+import { managedHeader } from '../../../src/deployed/service/unit.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import type { ReachedHost } from '../../../src/observe/state.ts'
 import { networkProblems } from '../../../src/preflight/network.ts'

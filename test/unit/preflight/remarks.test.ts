@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import { memberRemarks } from '../../../src/preflight/remarks.ts'
 import { onceInstalled, textFile } from '../../../src/desired/file.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'

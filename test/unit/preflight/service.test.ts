@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
-import { memberEnv } from '../../../src/etcd/settings/member-env.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
+import { memberEnv } from '../../../src/deployed/member-env.ts'
 import type { Node } from '../../../src/inventory/model.ts'
 import type { AddedToService, ReachedHost } from '../../../src/observe/state.ts'
 import { serviceProblems } from '../../../src/preflight/service.ts'

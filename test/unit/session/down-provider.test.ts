@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import { downProvider } from '../../../src/features/cluster/down/provider.ts'
 import type { ObservedFile, ObservedHost, OtherEtcd, ReachedHost } from '../../../src/observe/state.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { failIfFull } from '../../../src/features/cluster/start.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import type { ObservedFile, ObservedState, ReachedHost } from '../../../src/observe/state.ts'
 import { reclaimedMark } from '../../../src/observe/data/stored-database.ts'
 import { guard } from '../../../src/preflight/quorum/restart.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Change } from '../../../src/engine/playbook.ts'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import { certificates } from '../../../src/steps/certificates.ts'
 import { bytesContent } from '../../../src/desired/file.ts'
 import type { CertificateGroup } from '../../../src/desired/certificate-requests.ts'

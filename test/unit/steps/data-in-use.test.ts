@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf, walDirOf } from '../../../src/etcd/layout.ts'
-import { managedHeader, unitText } from '../../../src/etcd/service/unit.ts'
+import { layoutOf, walDirOf } from '../../../src/deployed/layout.ts'
+import { managedHeader, unitText } from '../../../src/deployed/service/unit.ts'
 import type { Cluster, Paths } from '../../../src/inventory/model.ts'
 import { checkForeignTraces } from '../../../src/observe/foreign/traces.ts'
 import { decideFormation } from '../../../src/preflight/bootstrap-state.ts'

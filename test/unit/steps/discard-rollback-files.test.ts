@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../src/deployed/layout.ts'
 import { discardRollbackFiles } from '../../../src/steps/discard-rollback-files.ts'
 import type { ObservedFile, ReachedHost } from '../../../src/observe/state.ts'
 import type { DesiredState } from '../../../src/desired/state.ts'

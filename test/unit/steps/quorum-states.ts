@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import type { MemberEntry } from '../../../src/etcd/etcdctl-output.ts'
-import { clientUrls, peerUrl } from '../../../src/etcd/urls.ts'
+import { clientUrls, peerUrl } from '../../../src/inventory/network/urls.ts'
 import type { Cluster } from '../../../src/inventory/model.ts'
 import type { ObservedHost, ObservedState } from '../../../src/observe/state.ts'
 import { away, cluster, etcd, host, stopped, unit } from '../observe/samples.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { initialCluster } from '../../../src/etcd/urls.ts'
+import { initialCluster } from '../../../src/inventory/network/urls.ts'
 import { unconfirmedMoves } from '../../../src/features/addresses/claimed-moves.ts'
 import { confirmRestoration } from '../../../src/features/recovery/restore/confirm-claim.ts'
 import { endpoints } from '../../../src/inventory/move.ts'

@@ -18,7 +18,7 @@ import {
 import { pack } from 'tar-stream'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { Secret } from '../../../src/base/secret.ts'
-import { sharedStatesIn } from '../../../src/etcd/shared-state-path.ts'
+import { sharedStatesIn } from '../../../src/deployed/shared-state-path.ts'
 import { digestOf } from '../../../src/features/state/files.ts'
 import { newKey, seal, type StateKey } from '../../../src/features/state/format/keyring.ts'
 import { openSealed, type Opened } from '../../../src/features/state/format/stored.ts'

@@ -1,8 +1,9 @@
 import { textFile, type DesiredFile } from '../../../desired/file.ts'
 import type { FoundMember } from '../../../etcd/found-member.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
-import { isWildcard, listenClientUrls, listenPeerUrls, placeIn, placeText } from '../../../etcd/urls.ts'
-import { canonicalAddress } from '../../../inventory/address.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
+import { placeIn } from '../../../etcd/reported-url.ts'
+import { isWildcard, listenClientUrls, listenPeerUrls, placeText } from '../../../inventory/network/urls.ts'
+import { canonicalAddress } from '../../../inventory/network/address.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
 import type { ReachedHost } from '../../../observe/state.ts'
 

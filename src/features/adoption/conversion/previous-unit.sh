@@ -1,7 +1,7 @@
 # Functions that end the unit `$tool` of a found etcd, and start it again. If other units are related to it, it stays active as a placeholder
 # that runs nothing. Otherwise it is masked. Each function can run again after an interruption.
 
-. ../../../observe/found/related-units.sh
+. ../../../found/related-units.sh
 units=/etc/systemd/system
 # systemd applies drop-ins in the order of their names, and this one must be the last.
 drop_in=$units/$tool.d/zzz-etcd-deploy.conf

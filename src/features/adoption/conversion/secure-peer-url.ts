@@ -1,7 +1,7 @@
 import { hostOf } from '../../../engine/observe.ts'
 import { DeployError } from '../../../base/errors.ts'
 import { runScript } from '../../../engine/run-script.ts'
-import { peerUrl } from '../../../etcd/urls.ts'
+import { peerUrl } from '../../../inventory/network/urls.ts'
 import { memberAccess } from '../../../observe/etcdctl-shell.ts'
 import { memberOfNode } from '../../../observe/members.ts'
 import type { ObservedState } from '../../../observe/state.ts'

@@ -1,6 +1,6 @@
-import { layoutOf } from '../../../etcd/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
 import { starterText, type Starter } from '../../../etcd/found-member.ts'
-import { peerUrl } from '../../../etcd/urls.ts'
+import { peerUrl } from '../../../inventory/network/urls.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
 import { textFile, type DesiredFile } from '../../../desired/file.ts'

@@ -1,7 +1,7 @@
 import { nameProblem } from '../../../inventory/names.ts'
 import { hostPathProblem, ownFolderProblem } from '../../../inventory/paths/host-path.ts'
 import { sourceText } from '../../../inventory/source/print.ts'
-import type { Raw } from '../../../session/inventory/answers.ts'
+import type { Raw } from '../../../editing/answers.ts'
 import { keptSettings } from './kept-settings.ts'
 import { likeTheOthers } from './like-the-others.ts'
 import { nodeOf } from './node-of.ts'

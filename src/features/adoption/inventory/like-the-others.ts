@@ -1,5 +1,6 @@
-import { isLoopback, isWildcard, placeIn } from '../../../etcd/urls.ts'
-import { isAddress } from '../../../inventory/address.ts'
+import { placeIn } from '../../../etcd/reported-url.ts'
+import { isLoopback, isWildcard } from '../../../inventory/network/urls.ts'
+import { isAddress } from '../../../inventory/network/address.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 /**

@@ -1,10 +1,11 @@
+import { placeIn } from '../../../etcd/reported-url.ts'
 import { defaultOf } from '../../../etcd/settings/flag-defaults.ts'
-import { listeningAt, socketsIn } from '../../../etcd/listening.ts'
-import { isLoopback, listensOf, placeIn } from '../../../etcd/urls.ts'
-import { addressProblem, canonicalAddress } from '../../../inventory/address.ts'
-import { defaultListen } from '../../../inventory/endpoint.ts'
-import type { FoundEtcd } from '../../../observe/found/etcd.ts'
-import type { Raw } from '../../../session/inventory/answers.ts'
+import { listeningAt, socketsIn } from '../../../inventory/network/listening.ts'
+import { isLoopback, listensOf } from '../../../inventory/network/urls.ts'
+import { addressProblem, canonicalAddress } from '../../../inventory/network/address.ts'
+import { defaultListen } from '../../../inventory/network/endpoint.ts'
+import type { FoundEtcd } from '../../../found/etcd.ts'
+import type { Raw } from '../../../editing/answers.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 /** The addresses, ports and listeners of a member: only values that differ from the defaults. */

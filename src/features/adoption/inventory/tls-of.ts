@@ -1,7 +1,8 @@
-import { isLoopback, placeIn } from '../../../etcd/urls.ts'
-import { canonicalAddress, isAddress, sanProblem } from '../../../inventory/address.ts'
-import { demandsCertificate, leafOf, revocationsOf } from '../../../observe/found/admission.ts'
-import type { Raw } from '../../../session/inventory/answers.ts'
+import { placeIn } from '../../../etcd/reported-url.ts'
+import { isLoopback } from '../../../inventory/network/urls.ts'
+import { canonicalAddress, isAddress, sanProblem } from '../../../inventory/network/address.ts'
+import { demandsCertificate, leafOf, revocationsOf } from '../../../found/admission.ts'
+import type { Raw } from '../../../editing/answers.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 /** The `tls` of the inventory: who may connect now, and what later certificates must have to serve the same clients. */

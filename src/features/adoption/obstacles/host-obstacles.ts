@@ -1,6 +1,6 @@
 import { starterText } from '../../../etcd/found-member.ts'
 import type { NodeName } from '../../../inventory/model.ts'
-import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { FoundEtcd } from '../../../found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
 import type { Survey } from '../survey/survey.ts'
 import { tlsObstacles } from './tls-obstacles.ts'

@@ -1,10 +1,10 @@
 import { suggest } from '../../../base/suggest.ts'
 import { hostObstacles } from './host-obstacles.ts'
-import { socketsIn } from '../../../etcd/listening.ts'
+import { socketsIn } from '../../../inventory/network/listening.ts'
 import { atLeast } from '../../../etcd/releases/versions.ts'
-import { caKeyOf, clientCertificates } from '../../../observe/found/access.ts'
-import { logsInByCertificate } from '../../../observe/found/admission.ts'
-import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { caKeyOf, clientCertificates } from '../../../found/access.ts'
+import { logsInByCertificate } from '../../../found/admission.ts'
+import type { FoundEtcd } from '../../../found/etcd.ts'
 import { versionOf, type Survey, type SurveyedMember } from '../survey/survey.ts'
 
 /** A fact that a conversion cannot cope with, and how to change it. */

@@ -3,8 +3,8 @@ import { DeployError } from '../../../base/errors.ts'
 import { runScript } from '../../../engine/run-script.ts'
 import { atLeast } from '../../../etcd/releases/versions.ts'
 import type { Connection } from '../../../host/host.ts'
-import { asMember } from '../../../observe/found/as-member.ts'
-import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { asMember } from '../../../found/as-member.ts'
+import type { FoundEtcd } from '../../../found/etcd.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 
 /** The lines of ask-found.sh, by their first word. */

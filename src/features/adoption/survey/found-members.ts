@@ -1,6 +1,6 @@
-import { peerUrl } from '../../../etcd/urls.ts'
+import { peerUrl } from '../../../inventory/network/urls.ts'
 import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
-import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import type { FoundEtcd } from '../../../found/etcd.ts'
 import { memberOfNode } from '../../../observe/members.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'
 import { obstaclesTo, type Obstacle } from '../obstacles/obstacles.ts'

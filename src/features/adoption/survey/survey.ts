@@ -6,9 +6,10 @@ import {
   type MemberEntry,
   type MemberList,
 } from '../../../etcd/etcdctl-output.ts'
-import { isLoopback, isWildcard, placeIn } from '../../../etcd/urls.ts'
-import { canonicalAddress } from '../../../inventory/address.ts'
-import type { FoundEtcd } from '../../../observe/found/etcd.ts'
+import { placeIn } from '../../../etcd/reported-url.ts'
+import { isLoopback, isWildcard } from '../../../inventory/network/urls.ts'
+import { canonicalAddress } from '../../../inventory/network/address.ts'
+import type { FoundEtcd } from '../../../found/etcd.ts'
 import { closeAll } from '../../../session/connect.ts'
 import { checkKind } from './kinds.ts'
 import { initialMembers, isSameCluster, presumedMembers } from './presumed-members.ts'

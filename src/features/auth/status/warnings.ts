@@ -1,6 +1,6 @@
 import { suggest } from '../../../base/suggest.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
-import { logsInByCertificate } from '../../../etcd/login/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
+import { logsInByCertificate } from '../../../deployed/login/layout.ts'
 import { atLeast, compareVersions } from '../../../etcd/releases/versions.ts'
 import { reachedHosts } from '../../../observe/state.ts'
 import { certificatesIn } from '../../../preflight/certificates/pki-match.ts'

@@ -1,7 +1,7 @@
 import { exitCode, type ExitCode } from '../../../base/errors.ts'
 import { suggest } from '../../../base/suggest.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
-import { observeMembers } from '../../../session/found/observe-members.ts'
+import { observeMembers } from '../../../found/observe-members.ts'
 import type { ChangeOptions } from '../../../session/options.ts'
 import { withSession } from '../../../session/session.ts'
 import { forgetNewCluster } from '../new-cluster.ts'

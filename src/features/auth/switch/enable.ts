@@ -2,7 +2,7 @@ import { DeployError, exitCode, refusedError, type ExitCode } from '../../../bas
 import { suggest } from '../../../base/suggest.ts'
 import { adminName } from '../../../desired/certificate-requests.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { logsInByCertificate } from '../../../etcd/login/layout.ts'
+import { logsInByCertificate } from '../../../deployed/login/layout.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import type { Auth } from '../../../inventory/model.ts'
 import { observeHosts } from '../../../observe/hosts.ts'

@@ -1,6 +1,6 @@
 import { prometheusName } from '../../../desired/client-certificate.ts'
 import { isClientRevoked, usableClients } from '../../../desired/revoked-clients.ts'
-import { logsInByCertificate } from '../../../etcd/login/layout.ts'
+import { logsInByCertificate } from '../../../deployed/login/layout.ts'
 import { root } from '../../../inventory/auth-names.ts'
 import type { Auth, Cluster } from '../../../inventory/model.ts'
 import { certificateAtClient } from '../../../pki/certificate-at-client.ts'

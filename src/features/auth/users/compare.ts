@@ -1,7 +1,7 @@
 import { combineErrors, DeployError } from '../../../base/errors.ts'
 import type { Auth, Cluster, RevealSecret } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { askForOldPassword } from '../../../session/login/old-password.ts'
+import { askForOldPassword } from '../../../login/old-password.ts'
 import type { Session } from '../../../session/session.ts'
 import { differencesOf, type Difference } from './differences.ts'
 import { comparePasswords, type PasswordReader, type Passwords } from './passwords.ts'

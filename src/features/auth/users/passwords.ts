@@ -4,8 +4,8 @@ import { root } from '../../../inventory/auth-names.ts'
 import { secretText } from '../../../inventory/explain/entry.ts'
 import type { Auth, AuthUser, RevealSecret, SecretSource } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
-import { replacedError } from '../../../session/login/old-password.ts'
-import { addToHistory, isHashOf, replacementOf } from '../../../session/login/password-history.ts'
+import { replacedError } from '../../../login/old-password.ts'
+import { addToHistory, isHashOf, replacementOf } from '../../../login/password-history.ts'
 import { storedState } from '../stored.ts'
 
 /** How the password in the inventory compares with the one that was set last. */

@@ -1,4 +1,4 @@
-import type { FeatureFile, FeatureFiles } from '../../../etcd/feature-files.ts'
+import type { FeatureFile, FeatureFiles } from '../../../deployed/feature-files.ts'
 import { enabledBy, jobLayoutOf } from './layout.ts'
 import { backupJob, backupService, backupSettings, backupTimer, restoreTest, testService, testTimer } from './texts.ts'
 import { backlogJob, backlogService, backlogTimer, journalJob, journalService, journalTimer } from './journal-texts.ts'

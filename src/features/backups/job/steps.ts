@@ -4,7 +4,7 @@ import type { Cluster } from '../../../inventory/model.ts'
 import { reachedHosts, withHost, type ObservedFile, type ReachedHost } from '../../../observe/state.ts'
 import { shellFile } from '../../../base/shell-file.ts'
 import { hostChange, without, type HostChange } from '../../../steps/host-change.ts'
-import { pathsOf } from '../../../etcd/feature-files.ts'
+import { pathsOf } from '../../../deployed/feature-files.ts'
 import { jobFiles } from './files.ts'
 import { enabledBy, jobLayoutOf } from './layout.ts'
 

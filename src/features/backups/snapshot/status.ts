@@ -3,7 +3,7 @@ import { snapshotStatus, type SnapshotStatus } from '../../../etcd/snapshot/snap
 import { cleanLine } from '../../../ui/text.ts'
 import { bytesText, countText } from '../../../ui/units.ts'
 import { toExitCode } from '../../../session/print-error.ts'
-import { whileReading } from '../../../session/snapshot/reading.ts'
+import { whileReading } from '../../../snapshots/reading.ts'
 
 export interface SnapshotStatusOptions {
   json?: true

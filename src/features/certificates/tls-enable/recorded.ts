@@ -1,7 +1,7 @@
 import type { OperationRecord } from '../../../engine/operation.ts'
 import { isHttps, enablingTls } from './tls-stages.ts'
 import { envValues } from '../../../etcd/settings/env-file.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { ObservedState, ReachedHost } from '../../../observe/state.ts'
 import {

@@ -1,5 +1,6 @@
 import type { Stage, Step } from '../../../engine/playbook.ts'
-import { isLoopback, placeIn } from '../../../etcd/urls.ts'
+import { placeIn } from '../../../etcd/reported-url.ts'
+import { isLoopback } from '../../../inventory/network/urls.ts'
 import type { Cluster, Tls } from '../../../inventory/model.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '../../../observe/state.ts'
 import type { DesiredState } from '../../../desired/state.ts'

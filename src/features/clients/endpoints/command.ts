@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path'
 
 import { exitCode, usageError, DeployError, type ExitCode } from '../../../base/errors.ts'
 import { suggest, suggestAsIs } from '../../../base/suggest.ts'
-import { clientUrls } from '../../../etcd/urls.ts'
+import { clientUrls } from '../../../inventory/network/urls.ts'
 import { atLeast } from '../../../etcd/releases/versions.ts'
 import { nodeEntry } from '../../../inventory/source/node-entry.ts'
 import { needStore, withLocalSession, type LocalSession } from '../../../session/local-session.ts'

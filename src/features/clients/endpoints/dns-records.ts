@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net'
 
 import { usageError } from '../../../base/errors.ts'
-import { addressProblem, canonicalAddress, isAddress } from '../../../inventory/address.ts'
+import { addressProblem, canonicalAddress, isAddress } from '../../../inventory/network/address.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { covers, serverNames, toAddNames } from './server-names.ts'

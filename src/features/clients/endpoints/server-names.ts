@@ -1,6 +1,6 @@
 import { suggest } from '../../../base/suggest.ts'
 import { memberLeafName } from '../../../desired/certificate-names.ts'
-import { isAddress } from '../../../inventory/address.ts'
+import { isAddress } from '../../../inventory/network/address.ts'
 import type { Cluster, Node } from '../../../inventory/model.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 

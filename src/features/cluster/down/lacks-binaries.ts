@@ -1,7 +1,7 @@
 import { suggest } from '../../../base/suggest.ts'
 import { bringBinaries } from '../../../desired/fetch-binaries.ts'
 import { DeployError } from '../../../base/errors.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
 import { reachedHosts, type ObservedState } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'
 import { hasOwnBinaries } from './steps.ts'

@@ -1,5 +1,5 @@
 import { areInstalled } from '../../../desired/installed-binaries.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { otherOwnerOf, formerConfigOf } from '../../../observe/foreign/ownership.ts'

@@ -1,4 +1,4 @@
-import { clientUrls } from '../../../etcd/urls.ts'
+import { clientUrls } from '../../../inventory/network/urls.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import { cleanLine } from '../../../ui/text.ts'
 import type { BackupDisk, BackupJson, ListedHost, RestoreRequest } from './backup-model.ts'

@@ -1,6 +1,6 @@
 import { timeForSize } from '../../../base/time-for-size.ts'
 import type { EtcdStage, EtcdStep } from '../../../desired/state.ts'
-import { featureFiles } from '../../../etcd/feature-files.ts'
+import { featureFiles } from '../../../deployed/feature-files.ts'
 import type { NodeName } from '../../../inventory/model.ts'
 import type { ObservedState } from '../../../observe/state.ts'
 import type { ChangeOptions } from '../../../session/options.ts'

@@ -53,4 +53,4 @@ function verifyChecksum({ connections, signal, emit }: Session, name: string, fi
   })
 }
 
-const verify = shellFile(import.meta.url, '../../../session/snapshot/verify-checksum.sh')
+const verify = shellFile(import.meta.url, '../../../snapshots/verify-checksum.sh')

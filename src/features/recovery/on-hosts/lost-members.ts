@@ -1,6 +1,6 @@
 import { suggest, words } from '../../../base/suggest.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
 import type { Cluster, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../../observe/data/member-data.ts'

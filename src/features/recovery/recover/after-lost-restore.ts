@@ -1,6 +1,6 @@
 import type { OperationRecord } from '../../../engine/operation.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
 import { reached, reachedHosts } from '../../../observe/state.ts'
 import type { PkiStore } from '../../../pki/store.ts'
 import { checkUnfinished, recordedOperation } from '../../../preflight/unfinished.ts'

@@ -19,7 +19,7 @@ import type { Session } from '../../../session/session.ts'
 import { withReadableSecrets } from '../../../session/stages/step-inputs.ts'
 import { binariesForRestore } from './binaries.ts'
 import { checkSpace } from './space.ts'
-import { featureFiles } from '../../../etcd/feature-files.ts'
+import { featureFiles } from '../../../deployed/feature-files.ts'
 
 /**
  * Finds everything that would keep the hosts of the session from forming a new cluster with this snapshot, also while

@@ -1,5 +1,5 @@
 import { memberAt } from '../../../desired/recorded-members.ts'
-import { placeIn } from '../../../etcd/urls.ts'
+import { placeIn } from '../../../etcd/reported-url.ts'
 import type { Cluster, Node, NodeName } from '../../../inventory/model.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { memberList, memberNameOn } from '../../../observe/members.ts'

@@ -1,6 +1,6 @@
 import { suggest } from '../../../base/suggest.ts'
 import { warningOn, type Problem } from '../../../engine/problem.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
 import type { Cluster } from '../../../inventory/model.ts'
 import {
   reachedHosts,

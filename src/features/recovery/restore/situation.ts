@@ -1,6 +1,6 @@
 import { mayStillBeMember, membersByCertificate } from '../../../desired/recorded-members.ts'
 import { refusal, type Problem } from '../../../engine/problem.ts'
-import { initialCluster } from '../../../etcd/urls.ts'
+import { initialCluster } from '../../../inventory/network/urls.ts'
 import { hasQuorum } from '../../../observe/members.ts'
 import { hostsOf } from '../../../observe/new-nodes.ts'
 import { reached, type ObservedState } from '../../../observe/state.ts'

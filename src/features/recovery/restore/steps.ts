@@ -1,6 +1,6 @@
 import type { FilePut } from '../../../host/host.ts'
-import { layoutOf } from '../../../etcd/layout.ts'
-import { initialCluster, peerUrl } from '../../../etcd/urls.ts'
+import { layoutOf } from '../../../deployed/layout.ts'
+import { initialCluster, peerUrl } from '../../../inventory/network/urls.ts'
 import { clusterOn } from '../../../inventory/paths/cluster-on.ts'
 import { hasWholeMember } from '../../../observe/data/member-data.ts'
 import { withFiles, type ObservedFile } from '../../../observe/state.ts'

@@ -25,8 +25,8 @@ import {
   namingUseBackup,
   snapshotName,
   type SnapshotFlags,
-} from '../../../session/snapshot/before-change.ts'
-import { takeSnapshot } from '../../../session/snapshot/take.ts'
+} from '../../../session/operation/snapshot-before.ts'
+import { takeSnapshot } from '../../../snapshots/take.ts'
 import { lossText, type Loss } from './loss.ts'
 import type { Source } from './source.ts'
 import { highestRevision } from '../../../observe/data/highest-revision.ts'

@@ -1,6 +1,6 @@
 import { refusedError, type DeployError } from '../../../base/errors.ts'
 import { refuse } from '../../../engine/refuse.ts'
-import { logsInByCertificate, needsPassword } from '../../../etcd/login/layout.ts'
+import { logsInByCertificate, needsPassword } from '../../../deployed/login/layout.ts'
 import type { AuthStore } from '../../../etcd/snapshot/auth-store.ts'
 import { reachedHosts } from '../../../observe/state.ts'
 import type { Session } from '../../../session/session.ts'

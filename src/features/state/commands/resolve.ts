@@ -1,7 +1,7 @@
 import { exitCode, refusedError, usageError, type DeployError, type ExitCode } from '../../../base/errors.ts'
 import { suggest } from '../../../base/suggest.ts'
 import type { Problem } from '../../../engine/problem.ts'
-import { sharedStatePath } from '../../../etcd/shared-state-path.ts'
+import { sharedStatePath } from '../../../deployed/shared-state-path.ts'
 import { notConfirmed } from '../../../session/confirm.ts'
 import type { CommonOptions } from '../../../session/options.ts'
 import type { Session } from '../../../session/session.ts'

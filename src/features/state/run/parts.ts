@@ -1,6 +1,6 @@
 import { administratorAtHost } from '../../../base/own-user.ts'
 import type { Emit } from '../../../engine/events.ts'
-import { sharedStatePath } from '../../../etcd/shared-state-path.ts'
+import { sharedStatePath } from '../../../deployed/shared-state-path.ts'
 import type { Fence } from '../../../host/host.ts'
 import { commandTimeout } from '../../../inventory/timeouts.ts'
 import type { Passphrase } from '../../../pki/ca-key.ts'

@@ -2,7 +2,7 @@ import { isSameCa, readCertificate, type Certificate } from '../../../pki/certif
 import { leafPath } from '../../../pki/files.ts'
 import { leafKey, stateText, type Authority, type IssuedLeaf, type Revocation, type State } from '../../../pki/state.ts'
 import { indexOf, indexPath, withoutOldIndexes, type Files } from '../files.ts'
-import { mergePasswordHistories, passwordHistoryPath } from '../../../session/login/password-history.ts'
+import { mergePasswordHistories, passwordHistoryPath } from '../../../login/password-history.ts'
 
 export interface Merged {
   files: Files

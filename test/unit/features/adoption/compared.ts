@@ -3,12 +3,12 @@ import { inventoryOf } from '../../../../src/features/adoption/inventory/invento
 import type { SurveyedMember } from '../../../../src/features/adoption/survey/survey.ts'
 import { validInventory } from '../../../../src/features/adoption/inventory/valid-inventory.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
-import { foundEtcd } from '../../../../src/observe/found/etcd.ts'
-import type { FoundProcess } from '../../../../src/observe/found/processes.ts'
+import { foundEtcd } from '../../../../src/found/etcd.ts'
+import type { FoundProcess } from '../../../../src/found/processes.ts'
 import { makeCa, type KeyPair } from '../../../../src/pki/ca.ts'
 import { makeLeaf } from '../../../../src/pki/leaf.ts'
 import { sansOf } from '../../../../src/pki/sans.ts'
-import type { Raw } from '../../../../src/session/inventory/answers.ts'
+import type { Raw } from '../../../../src/editing/answers.ts'
 import { found, survey } from './samples.ts'
 
 /** What `adopt` makes of these members. */

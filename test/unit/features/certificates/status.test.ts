@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import { makeLeaf } from '../../../../src/pki/leaf.ts'
 import type { Certificate } from '../../../../src/pki/certificate.ts'
 import type { ObservedWire } from '../../../../src/observe/network/tls-endpoints.ts'

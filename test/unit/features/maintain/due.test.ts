@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import { dueForRenewal } from '../../../../src/features/certificates/rotate/expiring.ts'
 import { makeLeaf } from '../../../../src/pki/leaf.ts'
 import { createPki } from '../../../../src/pki/open.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import type { RunRecord } from '../../../../src/features/maintain/last-run.ts'
 import { metricsText } from '../../../../src/features/status/metrics-text.ts'
 import { loadSections } from '../../../../src/features/status/sections.ts'

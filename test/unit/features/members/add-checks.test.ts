@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import type { MemberEntry } from '../../../../src/etcd/etcdctl-output.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { joinProgress, checkNewMember } from '../../../../src/features/members/add.ts'

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 
-import { removeFromInventory } from '../../../../src/session/inventory/remove-nodes.ts'
+import { removeFromInventory } from '../../../../src/editing/remove-nodes.ts'
 import type { RunEvent } from '../../../../src/engine/events.ts'
 import { loadInventory } from '../../../../src/inventory/load.ts'
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import { updateOlderPki } from '../../../../src/features/recovery/restore/older-pki.ts'
 import { bundleOf } from '../../../../src/pki/certificate.ts'
 import { crlTimes } from '../../../../src/pki/revocation/crl-times.ts'

@@ -6,7 +6,7 @@ import { largerQuota, withQuota } from '../../../../src/features/space/larger-qu
 import { roomProblems } from '../../../../src/features/space/room.ts'
 import { defragment } from '../../../../src/features/space/steps.ts'
 import type { DesiredState } from '../../../../src/desired/state.ts'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import { withAnswer } from '../../../../src/observe/probe/answers.ts'
 import { withHost, type ObservedFile } from '../../../../src/observe/state.ts'
 import { cluster, etcd, host, reading } from '../../observe/samples.ts'

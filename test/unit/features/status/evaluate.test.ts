@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { DeployError } from '../../../../src/base/errors.ts'
 import { noColors } from '../../../../src/ui/colors.ts'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import type { StatusReading } from '../../../../src/features/status/reading.ts'
 import {
   away,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import upgrade from '../../../../playbooks/upgrade.ts'
 import { allWaves, stageAt } from '../../../../src/engine/plan.ts'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import type { DesiredFile } from '../../../../src/desired/file.ts'
 import { stageBinaries } from '../../../../src/features/upgrade/stage-binaries.ts'

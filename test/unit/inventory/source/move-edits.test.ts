@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-import { canonicalAddress } from '../../../../src/inventory/address.ts'
+import { canonicalAddress } from '../../../../src/inventory/network/address.ts'
 import { moveEdits } from '../../../../src/inventory/source/move-edits.ts'
 import type { Cluster } from '../../../../src/inventory/model.ts'
 import { addressesOf, wished, type Move } from '../../../../src/inventory/move.ts'

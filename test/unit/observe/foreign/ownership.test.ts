@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { clusterOn } from '../../../../src/inventory/paths/cluster-on.ts'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import { dataOwnershipOf, ownershipOf, type Ownership, type Part } from '../../../../src/observe/foreign/ownership.ts'
 import type { ObservedFile, ReachedHost } from '../../../../src/observe/state.ts'
 import { cluster, host } from '../samples.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import type { ObservedHost, ReachedHost } from '../../../../src/observe/state.ts'
 import { namedAddresses, peersToReach, reachesPeers } from '../../../../src/observe/network/peer-connections.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../samples.ts'

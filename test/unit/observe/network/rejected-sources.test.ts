@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import { rejectedSources } from '../../../../src/observe/network/rejected-sources.ts'
 import { makeLeaf } from '../../../../src/pki/leaf.ts'
 import { sansOf } from '../../../../src/pki/sans.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import type { OperationRecord } from '../../../../src/engine/operation.ts'
-import { layoutOf } from '../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../src/deployed/layout.ts'
 import type { Cluster, Endpoints } from '../../../../src/inventory/model.ts'
 import { changeBackLine } from '../../../../src/features/addresses/change-line.ts'
 import { progressOf } from '../../../../src/session/operation/registry.ts'

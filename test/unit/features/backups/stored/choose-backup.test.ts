@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { clientUrls } from '../../../../../src/etcd/urls.ts'
+import { clientUrls } from '../../../../../src/inventory/network/urls.ts'
 import type { BackupJson } from '../../../../../src/features/past/backups/backup-model.ts'
 import { keepProblems } from '../../../../../src/features/backups/stored/backup-space.ts'
 import { backupRemarks, newestFirst, newestGood } from '../../../../../src/features/past/backups/choose-backup.ts'

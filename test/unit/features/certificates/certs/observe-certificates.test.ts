@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { certificateEntries } from '../../../../../src/features/certificates/certs/entries.ts'
 import { observedCertificates } from '../../../../../src/features/certificates/certs/observe-certificates.ts'
-import { layoutOf } from '../../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../../src/deployed/layout.ts'
 import type { Certificate } from '../../../../../src/pki/certificate.ts'
 import { bundleOf } from '../../../../../src/pki/certificate.ts'
 import type { LeafKind } from '../../../../../src/pki/leaf.ts'

@@ -1,7 +1,7 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { answersOf, type InitOptions } from '../../../../../src/session/inventory/answers.ts'
+import { answersOf, type InitOptions } from '../../../../../src/editing/answers.ts'
 import type { DeployError } from '../../../../../src/base/errors.ts'
 import { examineInventory } from '../../../../../src/inventory/resolve.ts'
 

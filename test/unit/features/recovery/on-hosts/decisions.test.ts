@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { layoutOf } from '../../../../../src/etcd/layout.ts'
+import { layoutOf } from '../../../../../src/deployed/layout.ts'
 import { checkNoneLost, lostMembers } from '../../../../../src/features/recovery/on-hosts/lost-members.ts'
 import { joinOrder, membersToRemove } from '../../../../../src/features/recovery/on-hosts/other-members.ts'
 import { staysOnHosts } from '../../../../../src/features/recovery/on-hosts/stays-on-hosts.ts'

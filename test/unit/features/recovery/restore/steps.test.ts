@@ -15,7 +15,7 @@ import {
   checkSnapshotVersion,
 } from '../../../../../src/features/recovery/restore/snapshot-fits.ts'
 import { reached, type ObservedState } from '../../../../../src/observe/state.ts'
-import { initialCluster } from '../../../../../src/etcd/urls.ts'
+import { initialCluster } from '../../../../../src/inventory/network/urls.ts'
 import { checkSameMembers } from '../../../../../src/features/recovery/restore/situation.ts'
 import { cluster, host, stopped, unit } from '../../../observe/samples.ts'
 import { desiredState } from '../../../desired/samples.ts'

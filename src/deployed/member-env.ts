@@ -1,0 +1,116 @@
+import type { Architecture, Cluster, HostCluster, Node } from '../inventory/model.ts'
+import { checksumOf } from './service/deployed-unit.ts'
+import { layoutOf, walDirOf } from './layout.ts'
+import { clientUrls, initialCluster, listenClientUrls, listenPeerUrls, peerUrl } from '../inventory/network/urls.ts'
+import { envFileLine, envName } from '../etcd/settings/settings.ts'
+import { managedHeader } from './service/unit.ts'
+import { minorSeries, sharesPortSafely } from '../etcd/releases/versions.ts'
+import { namingWriter } from './service/written-by.ts'
+
+export interface MemberEnv {
+  /** The EnvironmentFile. */
+  text: string
+  /** The environment that the running process must have. */
+  environment: Readonly<Record<string, string>>
+}
+
+export interface EnvContext {
+  state: 'new' | 'existing'
+  token: string
+  architecture: Architecture
+  unit: string
+  /** The value of DEPLOYED_UNIT. Absent if the file is not written to a host. */
+  deployedUnit?: string
+  /** The text of the file on the host. */
+  before?: string | undefined
+  /** The CA bundles. etcd reads them only when it starts, so a change requires a restart. */
+  trust: readonly string[]
+  /** The variables that features add. */
+  added?: Readonly<Record<string, string>>
+}
+
+/** Sets all flags as variables, never as arguments: etcd 3.4 and later do not start if a flag is set both ways. */
+export function memberEnv(cluster: HostCluster, node: Node, context: EnvContext): MemberEnv {
+  const walDir = walDirOf(cluster)
+  const environment: Record<string, string> = {
+    ETCD_NAME: node.name,
+    ETCD_DATA_DIR: cluster.paths.data,
+    ...(walDir === undefined ? {} : { ETCD_WAL_DIR: walDir }),
+    ETCD_LISTEN_PEER_URLS: listenPeerUrls(cluster, node).join(','),
+    ETCD_LISTEN_CLIENT_URLS: listenClientUrls(cluster, node).join(','),
+    ETCD_ADVERTISE_CLIENT_URLS: clientUrls(cluster, node).join(','),
+    ...certificateVariables(cluster),
+    ...defaultSettings(cluster, context.architecture),
+    ...Object.fromEntries(Object.entries(node.settings).map(([flag, value]) => [envName(flag), value] as const)),
+    ...threads(cluster),
+    ...context.added,
+    // etcd does not read these variables. They show with which unit and which CA bundles the process was started.
+    DEPLOYED_UNIT: context.deployedUnit ?? '',
+    [unitChecksum]: checksumOf(context.unit),
+    ...(cluster.tls.mode === 'off' ? {} : { DEPLOYED_TRUST: checksumOf(...context.trust) }),
+  }
+  const initial = {
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrl(cluster, node),
+    ETCD_INITIAL_CLUSTER: initialCluster(cluster),
+    ETCD_INITIAL_CLUSTER_STATE: context.state,
+    ETCD_INITIAL_CLUSTER_TOKEN: context.token,
+  }
+  const lines = (variables: Readonly<Record<string, string>>): string =>
+    Object.entries(variables)
+      .map(([name, value]) => `${envFileLine(name, value)}\n`)
+      .join('')
+  const body = `${lines(environment)}# Ignored by etcd once the member has data:\n${lines(initial)}`
+  const text = namingWriter(context.before, (writer) => `${managedHeader(cluster)}\n${writer}\n${body}`)
+  return { text, environment }
+}
+
+/**
+ * The variable with the checksum of the unit that a member was started with. A change does not require a restart. The
+ * name must not begin with DEPLOYED_: the first release restarts members that have an unknown variable with this
+ * prefix.
+ */
+export const unitChecksum = 'UNIT_CHECKSUM'
+
+function certificateVariables(cluster: Cluster): Record<string, string> {
+  const { mode } = cluster.tls
+  if (mode === 'off') return {}
+  const at = layoutOf(cluster)
+  return {
+    ETCD_CERT_FILE: at.serverCert,
+    ETCD_KEY_FILE: at.serverKey,
+    // Since 3.4, etcd requires client certificates if a trusted CA is set, so the mode `server` sets none.
+    ...(mode === 'mutual' && {
+      ...clientTrust(cluster),
+      ETCD_CLIENT_CRL_FILE: at.clientCrl,
+    }),
+    ETCD_PEER_CERT_FILE: at.peerCert,
+    ETCD_PEER_KEY_FILE: at.peerKey,
+    ETCD_PEER_TRUSTED_CA_FILE: at.peerCa,
+    ETCD_PEER_CLIENT_CERT_AUTH: 'true',
+    ETCD_PEER_CRL_FILE: at.peerCrl,
+  }
+}
+
+/** Without `client-cert-auth`, etcd 3.3 demands certificates only for the older flag `ca-file`. */
+function clientTrust(cluster: Cluster): Record<string, string> {
+  const { clientCa } = layoutOf(cluster)
+  if (cluster.tls.clientCertAuth !== false) return { ETCD_TRUSTED_CA_FILE: clientCa, ETCD_CLIENT_CERT_AUTH: 'true' }
+  return minorSeries(cluster.version) === '3.3' ? { ETCD_CA_FILE: clientCa } : { ETCD_TRUSTED_CA_FILE: clientCa }
+}
+
+/** Replaces harmful defaults of etcd. Settings of the inventory override these values. */
+function defaultSettings(cluster: Cluster, architecture: Architecture): Record<string, string> {
+  const series = minorSeries(cluster.version)
+  return {
+    // The default of 3.4 is still capnslog. Since 3.5, etcd only has zap.
+    ...(series === '3.4' ? { ETCD_LOGGER: 'zap' } : {}),
+    ...(architecture === 'arm64' && (series === '3.3' || series === '3.4') ? { ETCD_UNSUPPORTED_ARCH: 'arm64' } : {}),
+  }
+}
+
+function threads({ service: { gomaxprocs }, tls, version }: Cluster): Record<string, string> {
+  // More threads make it more likely that gRPC over http works: see sharesPortSafely.
+  const atLeastNow = tls.plain?.clients === true && !sharesPortSafely(version) ? 16 : 0
+  const desired = Math.max(gomaxprocs ?? 0, atLeastNow)
+  return desired === 0 ? {} : { GOMAXPROCS: String(desired) }
+}

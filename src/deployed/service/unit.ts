@@ -1,0 +1,141 @@
+import type { Cluster, HostCluster, Node } from '../../inventory/model.ts'
+import { layoutOf, walDirOf } from '../layout.ts'
+import { listenersOf } from '../../inventory/network/listeners.ts'
+import { proxyVariables } from '../../etcd/settings/proxies.ts'
+import { logLines } from './sandbox.ts'
+
+/** First line of every file that etcd-deploy manages. Other files on a host are recognised because they lack it. */
+export function managedHeader(cluster: Cluster): string {
+  return `# Managed by etcd-deploy for cluster ${cluster.name}; changes made here are drift and will be undone.`
+}
+
+/**
+ * Returns the systemd unit of one member, for the systemd version of its host. A new text takes effect at the next
+ * restart of the member, but `up` does not restart it for that: see deployed-unit.ts. After a change of this text,
+ * raise the revision in written-by.ts.
+ */
+export function unitText(cluster: HostCluster, node: Node, systemd: number): string {
+  const { paths, service } = cluster
+  const at = layoutOf(cluster)
+  const own = marksAsRoot(systemd)
+  const plus = own ? '+' : ''
+  const capabilities = opensLowPort(node) ? 'CAP_NET_BIND_SERVICE' : ''
+  const writable = [paths.data, ...(paths.wal === undefined ? [] : [paths.wal]), ...(own ? [] : [at.readyDir])]
+  return `${managedHeader(cluster)}
+[Unit]
+Description=etcd member ${node.name} of cluster ${cluster.name}
+Documentation=https://etcd.io/docs/
+Wants=network-online.target
+After=network-online.target time-sync.target
+RequiresMountsFor=${[paths.data, ...(paths.wal === undefined ? [] : [paths.wal])].join(' ')}
+
+[Service]
+Type=notify
+User=${service.user}
+Group=${service.group}
+EnvironmentFile=${at.env}
+${withoutProxies(cluster)}# A member that was ready once and finds no data would join again as a blank one, and data would silently diverge.
+ExecStartPre=${plus}/bin/sh -c '${missingDataGuard(cluster)}'
+ExecStart=${at.etcd}
+ExecStartPost=${plus}/bin/sh -c ': >> ${at.wasReady}'
+Restart=on-failure
+RestartSec=5
+# READY=1 comes with quorum only, which may take as long as the other members do.
+TimeoutStartSec=0
+LimitNOFILE=65536
+${locksMemory(node) ? 'LimitMEMLOCK=infinity\n' : ''}Nice=-10
+IOSchedulingClass=best-effort
+IOSchedulingPriority=2
+WorkingDirectory=/
+UMask=0077
+
+NoNewPrivileges=yes
+CapabilityBoundingSet=${capabilities}
+AmbientCapabilities=${capabilities}
+ProtectSystem=strict
+ReadWritePaths=${writable.join(' ')}
+${logLines(cluster, node)}ProtectHome=yes
+PrivateTmp=yes
+PrivateDevices=yes
+ProtectKernelTunables=yes
+ProtectKernelModules=yes
+ProtectKernelLogs=yes
+ProtectControlGroups=yes
+ProtectClock=yes
+ProtectHostname=yes
+ProtectProc=invisible
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+LockPersonality=yes
+MemoryDenyWriteExecute=yes
+RemoveIPC=yes
+SystemCallArchitectures=native
+${systemd >= groupsOfSystemCalls ? systemCallFilter + rotationCalls(node) : ''}${ownLines(cluster)}
+[Install]
+WantedBy=multi-user.target
+`
+}
+
+/**
+ * Whether systemd can check the data and write the file `was-ready` as root (`+`). Then etcd cannot change that file,
+ * and each start needs two sandboxes less.
+ */
+export function marksAsRoot(systemd: number): boolean {
+  return systemd >= 231
+}
+
+/** systemd below 239 does not know the group @system-service. Without it, the filter would kill etcd. */
+const groupsOfSystemCalls = 239
+const systemCallFilter = `SystemCallFilter=@system-service
+SystemCallFilter=~@privileged @resources
+SystemCallErrorNumber=EPERM
+`
+
+/** etcd gives each new log file the owner of the previous one. If that call is denied, it compresses no file. */
+function rotationCalls({ settings }: Node): string {
+  return settings['enable-log-rotation'] === 'true' ? 'SystemCallFilter=@chown\n' : ''
+}
+
+/**
+ * Removes a proxy that the host sets for all services, as etcd would connect to its peers through it. Systemd below 235
+ * does not know UnsetEnvironment, so the variables are set to empty values too. A proxy in `service.dropIn` is kept.
+ */
+function withoutProxies({ service: { dropIn } }: Cluster): string {
+  const environment = dropIn.filter((line) => line.startsWith('Environment=')).join('\n')
+  const names = proxyVariables.filter((name) => !new RegExp(`[=\\s"']${name}=`).test(environment))
+  if (names.length === 0) return ''
+  return `Environment=${names.map((name) => `${name}=`).join(' ')}\nUnsetEnvironment=${names.join(' ')}\n`
+}
+
+/** etcd exits if it cannot lock its database in memory. */
+function locksMemory({ settings }: Node): boolean {
+  return settings['memory-mlock'] === 'true' || settings['experimental-memory-mlock'] === 'true'
+}
+
+/** Linux lets only root, or a program with this capability, listen on ports below 1024. */
+function opensLowPort(node: Node): boolean {
+  return listenersOf(node).some(({ port }) => port < 1024)
+}
+
+function ownLines(cluster: Cluster): string {
+  const { dropIn } = cluster.service
+  return dropIn.length === 0 ? '' : `\n# From service.dropIn of the inventory:\n${dropIn.join('\n')}\n`
+}
+
+/** The unit writes this message to the journal if data is missing. diagnosis.ts searches for it. */
+export const missingDataMessage = 'etcd-deploy: refusing to start: this member was ready once, but its data is not in'
+
+function missingDataGuard(cluster: HostCluster): string {
+  const { data, wal } = cluster.paths
+  const at = layoutOf(cluster)
+  // Without its log, etcd would start as an empty member with a vote. Check for files, as a deletion can leave empty
+  // directories.
+  const hasLog = `ls ${walDirOf(cluster) ?? `${data}/member/wal`}/*.wal >/dev/null 2>&1`
+  const where = wal === undefined ? data : `${data} and ${wal}`
+  return (
+    `[ ! -e ${at.wasReady} ] || { [ -d ${data}/member/snap ] && ${hasLog}; } || ` +
+    `{ echo "${missingDataMessage} ${where}; is a file system not mounted?" >&2; exit 1; }`
+  )
+}

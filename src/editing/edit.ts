@@ -1,0 +1,133 @@
+import { accessSync, constants, readFileSync, realpathSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
+
+import { writeFiles } from '../base/durable-files.ts'
+import { DeployError, exitCode } from '../base/errors.ts'
+import { pathText } from '../inventory/mistakes/describe.ts'
+import { editInventory, shown, type Edited, type InventoryEdit } from '../inventory/source/edit.ts'
+import type { Cluster } from '../inventory/model.ts'
+import { replacedLines, type ReplacedLines } from '../inventory/source/replaced-lines.ts'
+import { stillNamed } from '../inventory/still-named.ts'
+import { tryInventory } from '../inventory/trial.ts'
+import { unifiedDiff } from '../desired/unified-diff.ts'
+import { notConfirmed } from '../session/confirm.ts'
+import { decodeText, encodeLike } from '../base/text-file.ts'
+import type { Session } from '../session/session.ts'
+
+/** `computed`: code computes the value, so the file was not edited, and the command has printed the edit to make. */
+type FileOutcome = { kind: 'edited'; cluster: Cluster } | { kind: 'computed' }
+/** `nothing`: the inventory has these values already. */
+export type InventoryOutcome = FileOutcome | { kind: 'nothing' }
+
+/** What an edit of the inventory needs of the session. */
+export type Editing = Pick<Session, 'cluster' | 'emit' | 'ask' | 'sharing'>
+
+export interface FileEdit {
+  edit(source: string): Edited
+  /** Describes the edit, if the user must make it. */
+  toMake: readonly string[]
+  /** Values that the edit replaces, and that should not remain elsewhere in the file. */
+  outdated: readonly string[]
+  /** Checks the cluster that the edited file describes. */
+  leadsTo(cluster: Cluster): boolean
+  /** The user has agreed to the edit already, so it is only shown. */
+  isConfirmed?: boolean
+  /** The edit inserts stored lines, which may be code. Checking it imports the file, so the user must agree first. */
+  insertsCode?: boolean
+  /** Called after the user has agreed, before the file is written. */
+  beforeWriting?(replaced: ReplacedLines): Promise<void>
+}
+
+export async function editInventoryFile(
+  session: Editing,
+  edits: readonly InventoryEdit[],
+  { leadsTo = () => true, beforeWriting }: Partial<Pick<FileEdit, 'leadsTo' | 'beforeWriting'>> = {},
+): Promise<InventoryOutcome> {
+  if (edits.length === 0) return { kind: 'nothing' }
+  return changeInventoryFile(session, {
+    edit: (source) => editInventory(source, edits),
+    toMake: edits.map(editText),
+    outdated: edits.flatMap(({ from }) => (typeof from === 'string' ? [from] : [])),
+    leadsTo,
+    ...(beforeWriting && { beforeWriting }),
+  })
+}
+
+/**
+ * Checks an edit of the inventory, shows its diff, asks the user and writes the file. If code computes the value, it
+ * prints the edit that the user must make.
+ */
+export async function changeInventoryFile(
+  { cluster: { file }, emit, ask, sharing }: Editing,
+  change: FileEdit,
+): Promise<FileOutcome> {
+  const applied = await sharing?.editApplied(change)
+  if (applied !== undefined) return { kind: 'edited', cluster: applied }
+  const path = realpathSync(file)
+  const before = readFileSync(path)
+  const propose = async (text: string): Promise<void> => {
+    const message = change.isConfirmed === true ? `edit ${file}` : `proposed edit of ${file}`
+    emit({ type: 'note', message, diff: unifiedDiff(file, decodeText(before, path), text) })
+    if (change.isConfirmed !== true && !(await ask.confirm(`Edit ${file} as shown?`, '--yes'))) throw notConfirmed()
+  }
+  const edited = await tryEdit(path, before, change, propose)
+  if ('why' in edited) {
+    emit({ type: 'warning', message: `${file} was not edited: ${edited.why}`, next: [...change.toMake] })
+    return { kind: 'computed' }
+  }
+  await change.beforeWriting?.(replacedLines(decodeText(before, path), edited.text))
+  if (!readFileSync(path).equals(before))
+    throw new DeployError({
+      message: `${file} was changed meanwhile; nothing was written`,
+      next: 'run the same command again',
+    })
+  writeFiles([{ path, content: encodeLike(before, edited.text), mode: statSync(path).mode & 0o777 }])
+  sharing?.inventoryEdited(edited.cluster)
+  for (const { name, lines } of stillNamed(edited.text, change.outdated, edited.cluster))
+    emit({ type: 'warning', message: `${file}: ${linesText(lines)} ${name}`, next: ['if this is outdated, edit it'] })
+  return { kind: 'edited', cluster: edited.cluster }
+}
+
+async function tryEdit(
+  path: string,
+  before: Buffer,
+  { edit, toMake, leadsTo, insertsCode = false }: FileEdit,
+  propose: (text: string) => Promise<void>,
+): Promise<{ text: string; cluster: Cluster } | { why: string }> {
+  if (path.endsWith('.json')) return { why: 'the program that generates it would undo the edit; change its input' }
+  const source = decodeText(before, path)
+  const edited = edit(source)
+  if (edited.kind === 'computed') return edited
+  refuseUnwritable(path, toMake)
+  if (insertsCode) await propose(edited.text)
+  const trial = await tryInventory(path, edited.text)
+  if ('why' in trial) return { why: `the edited file would be invalid: ${trial.why}` }
+  if (!leadsTo(trial.cluster)) return { why: 'the edited file would have another meaning' }
+  if (!insertsCode) await propose(edited.text)
+  return { text: edited.text, cluster: trial.cluster }
+}
+
+/** Also checks the directory, as the file is replaced with a new one. */
+export function refuseUnwritable(path: string, toMake: readonly string[]): void {
+  try {
+    accessSync(path, constants.W_OK)
+    accessSync(dirname(path), constants.W_OK | constants.X_OK)
+  } catch (cause) {
+    throw new DeployError({
+      message: `this command edits the inventory ${path}, but you have no permission to write it`,
+      answered: cause instanceof Error ? cause.message : String(cause),
+      next: ['make the file and its directory writable, or edit it yourself:', ...toMake],
+      exitCode: exitCode.usage,
+      cause,
+    })
+  }
+}
+
+export function editText({ path, from, to }: InventoryEdit): string {
+  const now = from === undefined ? 'not set now' : `now ${shown(from)}`
+  return `set ${pathText(path)}: ${shown(to)} (${now})`
+}
+
+function linesText(lines: readonly number[]): string {
+  return lines.length === 1 ? `line ${lines[0]} still names` : `lines ${lines.join(', ')} still name`
+}

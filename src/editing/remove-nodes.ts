@@ -1,0 +1,87 @@
+import { pathText } from '../inventory/mistakes/describe.ts'
+import type { Cluster, Delivery, Node } from '../inventory/model.ts'
+import { removeFromSource } from '../inventory/source/remove.ts'
+import { withoutEdit, type ReplacedLines } from '../inventory/source/replaced-lines.ts'
+import { withoutNode } from '../inventory/without-node.ts'
+import { changeInventoryFile, type Editing } from './edit.ts'
+import { nodeEntry } from '../inventory/source/node-entry.ts'
+import { sameEndpoints } from '../inventory/move.ts'
+import type { Edited } from '../inventory/source/edit.ts'
+
+/** If code creates the nodes, this returns `computed` and prints a warning with the edits that the user must make. */
+export async function removeFromInventory(
+  session: Editing,
+  nodes: readonly Node[],
+  beforeWriting: (replaced: ReplacedLines) => Promise<void>,
+  { isConfirmed = false } = {},
+): Promise<'edited' | 'computed'> {
+  const { deliveries = [] } = session.cluster
+  const isRemoved = ({ machine }: Delivery): boolean => nodes.some(({ name }) => name === machine.name)
+  // Without its node, a name in `deliver.to` would mean an SSH host. The last entry goes first, so that the others keep
+  // their indexes.
+  const listed = [...Map.groupBy(deliveries, ({ client }) => client)].flatMap(([client, all]) =>
+    all
+      .flatMap((each, index) => (isRemoved(each) ? [['tls', 'clients', client, 'deliver', 'to', index]] : []))
+      .toReversed(),
+  )
+  const paths = [...nodes.map(({ name }) => ['nodes', name]), ...listed]
+  const undelivered = { ...session.cluster, deliveries: deliveries.filter((each) => !isRemoved(each)) }
+  const desired = meaning(nodes.reduce((rest, { name }) => withoutNode(rest, name), undelivered))
+  const { kind } = await changeInventoryFile(session, {
+    edit: (source) =>
+      paths.reduce<Edited>((last, path) => (last.kind === 'edited' ? removeFromSource(last.text, path) : last), {
+        kind: 'edited',
+        text: source,
+      }),
+    toMake: paths.map((path) => `delete ${pathText(path)} from it`),
+    outdated: nodes.flatMap(({ peer, client, ssh, sans }) => [
+      peer.address,
+      client.address,
+      ssh.host,
+      ...client.advertise,
+      ...sans,
+    ]),
+    leadsTo: (cluster) => meaning(cluster) === desired,
+    isConfirmed,
+    beforeWriting,
+  })
+  return kind
+}
+
+/** Everything in the inventory that matters for the hosts. */
+function meaning({ file: _, warnings: __, nodes, deliveries = [], ...cluster }: Cluster): string {
+  return JSON.stringify({ ...cluster, deliveries, nodes: nodes.map(({ found: ___, ...node }) => node) })
+}
+
+/** Restores the nodes that `removeFromInventory` has deleted. If this is impossible, prints the entries to add. */
+export async function returnToInventory(
+  session: Editing,
+  removed: readonly Node[],
+  edit: ReplacedLines | undefined,
+): Promise<void> {
+  const { nodes } = session.cluster
+  const absent = removed.filter(
+    ({ name, peer }) => !nodes.some((each) => each.name === name || each.peer.address === peer.address),
+  )
+  if (absent.length === 0) return
+  const names = absent.map(({ name }) => name).join(', ')
+  await changeInventoryFile(session, {
+    edit: (source) => {
+      const text = edit && withoutEdit(source, edit)
+      return text === undefined
+        ? {
+            kind: 'computed',
+            why:
+              edit === undefined
+                ? `this controller has no record of the entry of ${names}, so check its address`
+                : `the lines around the entry of ${names} have changed since it was deleted`,
+          }
+        : { kind: 'edited', text }
+    },
+    toMake: absent.map((node) => `add ${node.name} to nodes again: ${nodeEntry(node.name, node)}`),
+    outdated: [],
+    insertsCode: true,
+    leadsTo: (cluster) =>
+      absent.every((node) => cluster.nodes.some((each) => each.name === node.name && sameEndpoints(each, node))),
+  })
+}

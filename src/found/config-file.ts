@@ -1,0 +1,83 @@
+import { flagIn } from '../etcd/settings/flag-defaults.ts'
+import { atLeast, minorSeries } from '../etcd/releases/versions.ts'
+import type { ParseYaml, ReadSettings } from './settings.ts'
+
+/** A key of the configuration file for which etcd has no flag. */
+export const clientCommonNames = 'client-cert-allowed-cn'
+
+/** Reads etcd's configuration file as this release does, into the flags that have the same effect. */
+export function fromFile(text: string, release: string, parse: ParseYaml): ReadSettings {
+  const version = release === '' ? '3.6.0' : release
+  const content = parsed(text, parse)
+  // The setting stays, as a sign that the real ones are unknown.
+  if (content === undefined) return { settings: { 'config-file': 'unreadable' }, ignored: [] }
+  const settings: Record<string, string> = {}
+  const ignored: string[] = []
+  for (const [key, value] of leaves(content)) {
+    const flag = flagFor(key.toLowerCase(), version)
+    if (flag === undefined) ignored.push(key)
+    else settings[flag] = textOf(value, flagIn(flag, version)?.type === 'duration')
+  }
+  // These defaults belong to the flags, so a file does not get them.
+  if (minorSeries(version) === '3.4') settings['enable-grpc-gateway'] ??= 'false'
+  const retention = settings['auto-compaction-retention'] ?? '0'
+  if (!atLeast(version, '3.6') && settings['auto-compaction-mode'] === undefined && /^[1-9]\d*$/.test(retention)) {
+    delete settings['auto-compaction-retention']
+    ignored.push('auto-compaction-retention (without auto-compaction-mode)')
+  }
+  return { settings, ignored }
+}
+
+/** etcd's parser follows YAML 1.1, in which `yes` and `off` are switches, and the last of two equal keys wins. */
+function parsed(text: string, parse: ParseYaml): Record<string, unknown> | undefined {
+  try {
+    const content = parse(text, { version: '1.1', uniqueKeys: false, intAsBigInt: true, logLevel: 'error' }) ?? {}
+    return isRecord(content) ? content : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Keys in a section become `SECTION.KEY`. */
+function leaves(content: Record<string, unknown>, above = ''): [string, unknown][] {
+  return Object.entries(content).flatMap(([key, value]): [string, unknown][] => {
+    if (isRecord(value)) return above === '' ? leaves(value, `${key}.`) : [[above + key, '']]
+    return value === null || textOf(value, false) === '' ? [] : [[above + key, value]]
+  })
+}
+
+function flagFor(key: string, version: string): string | undefined {
+  const [, side, name = ''] = /^(client|peer)-transport-security\.(.+)$/.exec(key) ?? []
+  if (side !== undefined && name.startsWith('allowed-'))
+    return atLeast(version, '3.5.14') && /^allowed-(cn|hostname)$/.test(name) ? `${side}-cert-${name}` : undefined
+  const inSection = sectionKeys.test(name) ? `${side === 'peer' ? 'peer-' : ''}${name}` : ''
+  const atTop = otherKeys.get(key) ?? (onlyFlags.test(key) || sectionKeys.test(key.replace(/^peer-/, '')) ? '' : key)
+  const flag = side === undefined ? atTop : inSection
+  return flagIn(flag, version) === undefined ? undefined : flag
+}
+
+const sectionKeys =
+  /^((client-)?(cert|key)-file|(trusted-)?ca-file|client-cert-auth|auto-tls|skip-client-san-verification)$/
+
+/** Flags that the file cannot set, or only by another key. */
+const onlyFlags =
+  /^(config-file|version|raft-(read|write)-timeout|socket-reuse-.*|.*-crl-file|.*-cert-allowed-.*|experimental-(peer-skip-client-san-verification|snapshot-catchup-entries))$/
+
+const otherKeys: ReadonlyMap<string, string> = new Map([
+  ['experimental-snapshot-catch-up-entries', 'experimental-snapshot-catchup-entries'],
+  ['socket-options.reuse-port', 'socket-reuse-port'],
+  ['socket-options.reuse-address', 'socket-reuse-address'],
+])
+
+/** A duration is a number of nanoseconds in the file. */
+function textOf(value: unknown, isDuration: boolean): string {
+  if (Array.isArray(value)) return value.join(',')
+  if (!isDuration || (typeof value !== 'bigint' && typeof value !== 'number')) return String(value)
+  const ns = Number(value)
+  if (ns % 1e9 === 0) return `${ns / 1e9}s`
+  return ns % 1e6 === 0 ? `${ns / 1e6}ms` : `${ns}ns`
+}
+
+function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date)
+}

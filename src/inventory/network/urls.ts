@@ -1,0 +1,96 @@
+import { isIPv6 } from 'node:net'
+
+import type { ClientEndpoint, Cluster, Endpoints, Node } from '../model.ts'
+
+/** URLs need brackets around IPv6 addresses: `https://[fd00::1]:2379`. */
+function url(scheme: 'http' | 'https', address: string, port: number): string {
+  return `${scheme}://${placeText({ address, port })}`
+}
+
+/** `address:port`, with brackets for IPv6. */
+export function placeText({ address, port }: { address: string; port: number }): string {
+  return `${isIPv6(address) ? `[${address}]` : address}:${port}`
+}
+
+export function peerUrl(cluster: Cluster, node: Node): string {
+  return url(peerScheme(cluster), node.peer.address, node.peer.port)
+}
+
+export function formerPeerUrl(cluster: Cluster, { peer }: Endpoints): string {
+  return url(peerScheme(cluster), peer.address, peer.port)
+}
+
+export function clientUrls(cluster: Cluster, node: Node): string[] {
+  return node.client.advertise.map((address) => url(schemeAt(cluster, node, address), address, node.client.port))
+}
+
+/** The advertised URLs at which other hosts reach the member. Those on loopback count only if it has no others. */
+export function outsideClientUrls(cluster: Cluster, node: Node): string[] {
+  const advertise = node.client.advertise.filter((address) => !isLoopback(address) && address !== 'localhost')
+  return clientUrls(cluster, advertise.length === 0 ? node : { ...node, client: { ...node.client, advertise } })
+}
+
+/** Returns the URL for programs on the member's own host. */
+export function localClientUrl(cluster: Cluster, node: Node): string {
+  return url(clientScheme(cluster), node.dialed ?? localClientAddress(node), node.client.port)
+}
+
+/** Prefers loopback, unless the member has no TLS there: a client without a certificate is not etcd's user root. */
+export function localClientAddress({ client }: Node): string {
+  const local = clientAddresses(client).find((address) => isLoopback(address) || isWildcard(address))
+  if (local === undefined || client.loopback === 'http') return client.listen
+  if (isLoopback(local)) return local
+  // A socket on `::` does not accept IPv4 if the host sets bindv6only, but it always accepts ::1.
+  return local === '::' ? '::1' : '127.0.0.1'
+}
+
+export function listenPeerUrls(cluster: Cluster, { peer }: Node): string[] {
+  return listensOf(peer).map((address) => url(peerScheme(cluster), address, peer.port))
+}
+
+export function listenClientUrls(cluster: Cluster, node: Node): string[] {
+  const { client } = node
+  const addresses = clientAddresses(client)
+  // A client port can serve http and https at the same time, a peer port cannot.
+  if (cluster.tls.plain?.clients === true)
+    return (['http', 'https'] as const).flatMap((scheme) => addresses.map((each) => url(scheme, each, client.port)))
+  return addresses.map((address) => url(schemeAt(cluster, node, address), address, client.port))
+}
+
+/** The addresses that the inventory names in `listen`. */
+export function listensOf({ listen, alsoListen = [] }: Pick<ClientEndpoint, 'listen' | 'alsoListen'>): string[] {
+  return [listen, ...alsoListen]
+}
+
+/** All addresses on which the member listens for clients. */
+function clientAddresses(client: Pick<ClientEndpoint, 'listen' | 'alsoListen' | 'loopback'>): string[] {
+  const named = listensOf(client)
+  const addsNone = client.loopback === false || named.some((address) => isWildcard(address) || isLoopback(address))
+  return addsNone ? named : [...named, '127.0.0.1']
+}
+
+/** Returns the value of initial-cluster: `node1=https://10.0.0.1:2380,…`. */
+export function initialCluster(cluster: Cluster): string {
+  return cluster.nodes.map((node) => `${node.name}=${peerUrl(cluster, node)}`).join(',')
+}
+
+function peerScheme({ tls }: Cluster): 'http' | 'https' {
+  return tls.mode === 'off' || tls.plain?.peers === true ? 'http' : 'https'
+}
+
+function clientScheme({ tls }: Cluster): 'http' | 'https' {
+  return tls.mode === 'off' || tls.plain?.clients === true ? 'http' : 'https'
+}
+
+function schemeAt(cluster: Cluster, { client }: Node, address: string): 'http' | 'https' {
+  const isPlain = client.loopback === 'http' && (isLoopback(address) || address === 'localhost')
+  return isPlain ? 'http' : clientScheme(cluster)
+}
+
+export function isWildcard(address: string): boolean {
+  return address === '0.0.0.0' || address === '::'
+}
+
+export function isLoopback(address: string): boolean {
+  return address === '::1' || address.startsWith('127.')
+}

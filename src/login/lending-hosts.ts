@@ -1,0 +1,88 @@
+import { Secret } from '../base/secret.ts'
+import { loginProgram } from '../deployed/login/program.ts'
+import type { Connection, Host, RunOptions, RunResult, Script } from '../host/host.ts'
+import { loginIn } from '../observe/parse/login.ts'
+import { lend, newLoanFolder } from './lend.ts'
+import { declaredPassword, keptPassword, type PasswordSources } from './passwords.ts'
+
+/**
+ * Lets all scripts log in, also on a host that does not keep the right password: before the first `up`, after a change
+ * of the password, or before `adopt --convert`. If a probe reports this, the host is lent the passwords of the
+ * inventory and of the other hosts, and the probe is repeated. So a host that keeps the right one costs no round trip,
+ * and no question.
+ */
+export function lendingPasswords(sources: PasswordSources): ReadonlyMap<string, Connection> {
+  let known: Promise<Uint8Array[]> | undefined
+  const passwords = (): Promise<Uint8Array[]> => (known ??= allPasswords(sources))
+  return new Map(
+    [...sources.connections].map(([name, connection]) => [
+      name,
+      connection.kind === 'connected'
+        ? { ...connection, host: lendingHost(connection.host, sources, passwords) }
+        : connection,
+    ]),
+  )
+}
+
+function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords: () => Promise<Uint8Array[]>): Host {
+  const folder = newLoanFolder()
+  let lending: Promise<boolean> | undefined
+  let isLent = false
+  const withLoan = (blocks: readonly Script[]): readonly Script[] =>
+    isLent ? blocks.map((block) => ({ ...block, text: `ed_loan=${folder}\n${block.text}` })) : blocks
+
+  async function lendAll(): Promise<boolean> {
+    const files = new Map((await passwords()).map((bytes, index) => [`${folder}/password.${index}`, bytes]))
+    if (files.size === 0) return false
+    const program = loginProgram(cluster, [...files.keys()])
+    await lend(host, { folder, files, program }, { what: 'lend the password of root', signal })
+    return (isLent = true)
+  }
+
+  /** Only probes report their login, and these can be repeated. */
+  async function loggedIn(blocks: readonly Script[], result: RunResult, options: RunOptions): Promise<RunResult> {
+    const index = result.blocks.findIndex(({ stdout }) => (loginIn(stdout)?.kind ?? 'accepted') !== 'accepted')
+    const probe = blocks[index]
+    if (probe === undefined || !(await (lending ??= lendAll()))) return result
+    const { what, timeoutMs } = options
+    const [again] = (await host.run(withLoan([probe]), { what, timeoutMs, signal: options.signal })).blocks
+    return again === undefined ? result : { ...result, blocks: result.blocks.with(index, again) }
+  }
+
+  return {
+    name: host.name,
+    target: host.target,
+    ...(host.hostKeys && { hostKeys: host.hostKeys }),
+    ...(host.ended && { ended: host.ended }),
+    ...(host.dialByShell && { dialByShell: host.dialByShell }),
+    get cost() {
+      return host.cost
+    },
+    stream: (words, options) => host.stream(words, options),
+    dial: (address, port, until) => host.dial(address, port, until),
+    close: () => host.close(),
+    async run(blocks, options) {
+      if (isLent) return host.run(withLoan(blocks), options)
+      return loggedIn(blocks, await host.run(blocks, options), options)
+    },
+    async lock(fence, blocks, options) {
+      if (isLent) return host.lock(fence, withLoan(blocks), options)
+      const lock = await host.lock(fence, blocks, options)
+      if (lock.kind !== 'locked') return lock
+      try {
+        const result = await loggedIn(blocks, lock.result, options)
+        return { kind: 'locked', result, lost: lock.lost, release: () => lock.release() }
+      } catch (error) {
+        await lock.release()
+        throw error
+      }
+    },
+  }
+}
+
+async function allPasswords(sources: PasswordSources): Promise<Uint8Array[]> {
+  const kept = [...sources.connections.keys()].map((name) => keptPassword(sources, name))
+  const found = await Promise.all([declaredPassword(sources), ...kept])
+  const all = found.flatMap((file) => (file instanceof Secret ? [Buffer.from(file.reveal())] : []))
+  return all.filter((bytes, index) => all.findIndex((other) => other.equals(bytes)) === index)
+}

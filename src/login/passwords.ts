@@ -1,0 +1,63 @@
+import { scrypt } from 'node:crypto'
+import { promisify } from 'node:util'
+
+import { DeployError } from '../base/errors.ts'
+import { Secret } from '../base/secret.ts'
+import { loginLayoutOf } from '../deployed/login/layout.ts'
+import type { Connection } from '../host/host.ts'
+import type { Cluster, RevealSecret } from '../inventory/model.ts'
+
+/** The content of a host's file with the password of root. */
+export type PasswordFile = Secret<Uint8Array>
+
+export interface PasswordSources {
+  cluster: Cluster
+  connections: ReadonlyMap<string, Connection>
+  reveal: RevealSecret
+  signal: AbortSignal
+}
+
+/** The password of the inventory, or the reason why it is not at hand. */
+export async function declaredPassword({
+  cluster,
+  reveal,
+  signal,
+}: Omit<PasswordSources, 'connections'>): Promise<PasswordFile | DeployError> {
+  const source = cluster.auth?.root?.password
+  if (source === undefined) return new DeployError({ message: 'the inventory has no auth.root.password' })
+  try {
+    return await passwordFile(await reveal(source), cluster.name)
+  } catch (error) {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    return error
+  }
+}
+
+/** Reads the file of one host. Like a snapshot, it passes beside sudo, which may record all other output. */
+export async function keptPassword(
+  { cluster, connections, signal }: Omit<PasswordSources, 'reveal'>,
+  name: string,
+): Promise<PasswordFile | undefined> {
+  const connection = connections.get(name)
+  if (connection?.kind !== 'connected') return undefined
+  const chunks: Uint8Array[] = []
+  const script = { text: '[ ! -f "$1" ] || cat -- "$1"', args: [loginLayoutOf(cluster).password] }
+  const stdoutTo = (chunk: Uint8Array): void => void chunks.push(Buffer.from(chunk))
+  try {
+    await connection.host.run([script], { what: 'read the password of root', signal, timeoutMs: 10_000, stdoutTo })
+  } catch (error) {
+    if (signal.aborted || !(error instanceof DeployError)) throw error
+    return undefined
+  }
+  const bytes = Buffer.concat(chunks)
+  return bytes.length === 0 ? undefined : new Secret(bytes)
+}
+
+/**
+ * The file's checksum appears in scripts, which sudo may record. The file's second line makes it slow to guess the
+ * password from that checksum.
+ */
+export async function passwordFile(password: Secret, salt: string): Promise<PasswordFile> {
+  const hash = await promisify<string, string, number, Buffer>(scrypt)(password.reveal(), salt, 32)
+  return new Secret(Buffer.from(`${password.reveal()}\n${hash.toString('hex')}\n`))
+}
